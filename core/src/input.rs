@@ -9,7 +9,7 @@ pub use crate::plan::Progress;
 
 use crate::api::{Command, Tenant};
 use crate::ids::{CallId, FileHash, JobId, Lsn, NodeId, RunId};
-use crate::plan::StoredFile;
+use crate::plan::{PlanTime, StoredFile};
 use crate::stats::Totals;
 use crate::time::WallTime;
 use crate::wire::Message;
@@ -131,6 +131,8 @@ pub enum EngineEvent {
     Ended {
         /// The run.
         run: RunId,
+        /// When, by the clock of its last permit: its node may be held up until it hears so.
+        at: Option<PlanTime>,
         /// Whether it did all its plan asked (`false`: it was stopped).
         completed: bool,
         /// The counters at the end.

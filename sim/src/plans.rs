@@ -10,9 +10,10 @@ use hyperscale_core::bounded::BoundedVec;
 use hyperscale_core::ids::{FileHash, WorkflowIx};
 use hyperscale_core::plan::{
     ConstantArrivalRate, ConstantVus, DataSource, Datacenters, Executor, ExternallyControlled,
-    Metric, OnGateLoss, OnWorkerLoss, Pause, PerVuIterations, Piece, Placement, Plan, Priority,
-    Ramp, RampingArrivalRate, RampingVus, Rate, RequestStep, RowOrder, SharedIterations, Site,
-    Stage, Step, StoredFile, StoredRows, Template, Threshold, VuPool, When, Workflow,
+    Family, Metric, OnGateLoss, OnWorkerLoss, Pause, PerVuIterations, Piece, Placement, Plan,
+    Priority, Ramp, RampingArrivalRate, RampingVus, Rate, RequestStep, RowOrder, SharedIterations,
+    Site, Stage, Step, StoredFile, StoredRows, Talk, Template, Threshold, VuPool, When, Word,
+    Workflow,
 };
 
 use crate::faults::Class;
@@ -48,6 +49,7 @@ pub fn drawn(streams: Streams, n: u64) -> Plan {
     start(&mut plan, &mut streams.cursor(Stream::Plan, n + STARTS));
     blocks::draw(&mut plan, &mut streams.cursor(Stream::Plan, n + BLOCKS));
     attach(&mut plan, streams, n);
+    translate(&mut plan, &mut streams.cursor(Stream::Plan, n + TONGUES));
     plan
 }
 
@@ -68,6 +70,30 @@ const BLOCKS: u64 = 1 << 37;
 
 /// Where the draws of stored files begin.
 const FILES: u64 = 1 << 38;
+
+/// Where the draws of what workflows speak begin.
+const TONGUES: u64 = 1 << 39;
+
+/// Some workflows speak on WebSockets, and thresholds are about the requests of some workflow and
+/// of those that speak like it.
+fn translate(plan: &mut Plan, cursor: &mut Cursor) {
+    let is_new = is_new(plan);
+    let mut families = Vec::new();
+    for workflow in plan.workflows.iter_mut() {
+        let is_socket = cursor.chance(500_000) && is_new;
+        let mut words = std::iter::once(Word::Open).chain(std::iter::repeat(Word::Ping));
+        for step in workflow.flow.iter_mut() {
+            if let (Step::Request(request), true) = (step, is_socket) {
+                request.talk = words.next().map_or(Talk::Http, Talk::Socket);
+            }
+        }
+        families.push(if is_socket { Family::Socket } else { Family::Http });
+    }
+    for threshold in plan.thresholds.iter_mut() {
+        let of = threshold.workflow.and_then(|ix| families.get(usize::from(ix.get())).copied());
+        threshold.family = of.unwrap_or_else(|| cursor.pick(&families));
+    }
+}
 
 /// Some plans have rows in stored files, which they may share with others. Where nodes differ in
 /// their minor, older ones would never get them.

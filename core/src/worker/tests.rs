@@ -82,7 +82,7 @@ impl Rig {
 
     fn ended(&mut self, ms: u64, run: RunId, completed: bool) -> Vec<Effect> {
         let (progress, totals) = (progress(5, 0), totals(5));
-        self.engine(ms, EngineEvent::Ended { run, completed, progress, totals })
+        self.engine(ms, EngineEvent::Ended { run, at: None, completed, progress, totals })
     }
 
     fn count(&self, stat: Stat) -> u64 {
@@ -399,10 +399,28 @@ fn a_resumed_run_declares_the_span_it_was_parked() {
     assert_eq!(
         rig.engine(
             4200,
-            EngineEvent::Ended { run: id, completed: true, progress: counters, totals }
+            EngineEvent::Ended { run: id, at: None, completed: true, progress: counters, totals }
         ),
         [send(end), beat(9, 1, &[ended], 1)]
     );
+}
+
+#[test]
+fn a_node_that_hears_late_of_an_end_tells_when_it_was() {
+    let id = run(0, 5);
+    let mut rig = Rig::running(id);
+    rig.wake(3002);
+    let (counters, totals) = (progress(5, 0), totals(5));
+    let ended = RunBeat { progress: counters, ..confirmed(id, RunState::Ended, 2500) };
+    let end = Final { progress: counters, ..last_word(id, RunEnd::Completed, 2500) };
+    let over = EngineEvent::Ended {
+        run: id,
+        at: Some(plan(2500)),
+        completed: true,
+        progress: counters,
+        totals,
+    };
+    assert_eq!(rig.engine(3200, over), [send(end), beat(6, 1, &[ended], 1)]);
 }
 
 #[test]
@@ -421,7 +439,7 @@ fn an_engine_that_ends_while_parked_closes_the_span() {
     assert_eq!(
         rig.engine(
             3200,
-            EngineEvent::Ended { run: id, completed: true, progress: counters, totals }
+            EngineEvent::Ended { run: id, at: None, completed: true, progress: counters, totals }
         ),
         [send(end), beat(6, 1, &[ended], 1)]
     );

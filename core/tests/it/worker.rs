@@ -333,7 +333,7 @@ impl Life {
             self.dead.insert(run);
         }
         let totals = Box::<Totals>::default();
-        self.engine(EngineEvent::Ended { run, completed, progress, totals })
+        self.engine(EngineEvent::Ended { run, at: None, completed, progress, totals })
     }
 
     fn hear(&mut self, msg: Message, judged: Option<RunId>) -> Judged {

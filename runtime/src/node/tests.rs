@@ -136,7 +136,7 @@ async fn a_worker_leaves_when_its_last_run_is_acknowledged() {
     within(rig.judge(run, VerdictKind::Stop)).await;
     assert_eq!(rig.orders.recv().await, Some(EngineOrder::Stop { run }));
     let (progress, totals) = (Progress::default(), Box::default());
-    rig.engine(EngineEvent::Ended { run, completed: false, progress, totals }).await;
+    rig.engine(EngineEvent::Ended { run, at: None, completed: false, progress, totals }).await;
     let ended = |beat: &Heartbeat| beat.free == 1;
     within(rig.beat(ended)).await;
     assert!(!stopped.is_finished(), "its last word may be lost");
@@ -155,7 +155,7 @@ async fn a_shutdown_goes_stage_by_stage_and_the_event_log_is_the_last_to_close()
     within(rig.judge(run, VerdictKind::Stop)).await;
     assert_eq!(rig.orders.recv().await, Some(EngineOrder::Stop { run }));
     let (progress, totals) = (Progress::default(), Box::default());
-    rig.engine(EngineEvent::Ended { run, completed: false, progress, totals }).await;
+    rig.engine(EngineEvent::Ended { run, at: None, completed: false, progress, totals }).await;
     within(rig.judge(run, VerdictKind::Forget)).await;
     within(stopped).await.expect("joined").expect("drained");
     drop(options);

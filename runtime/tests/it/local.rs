@@ -54,7 +54,7 @@ fn instant_engine(inputs: mpsc::Sender<Input>) -> std::io::Result<Orders> {
             let progress =
                 Progress { next: done, started: done, ended: done, ..Progress::default() };
             let totals = Box::new(Totals { iterations: done, ..Totals::default() });
-            tell(EngineEvent::Ended { run, completed: true, progress, totals });
+            tell(EngineEvent::Ended { run, at: None, completed: true, progress, totals });
         }
         EngineOrder::Stop { .. } => {}
     }))

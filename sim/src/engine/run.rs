@@ -258,7 +258,8 @@ impl Run {
         if completed {
             truth.shape = self.duty.whole(progress.dropped);
         }
-        told.push(EngineEvent::Ended { run: self.id, completed, progress, totals });
+        let at = self.permit.map(|permit| self.plan_time(permit, self.cursor));
+        told.push(EngineEvent::Ended { run: self.id, at, completed, progress, totals });
     }
 
     fn plan_time(&self, permit: Permit, at: u64) -> PlanTime {

@@ -7,7 +7,7 @@
 use hyperscale_core::gate::Archive;
 use hyperscale_core::ids::{JobId, WorkflowIx};
 use hyperscale_core::invariant::Inv;
-use hyperscale_core::plan::{Comparison, Metric, Threshold};
+use hyperscale_core::plan::{Comparison, Family, Metric, Plan, Threshold, Workflow};
 use hyperscale_core::report::{JobResult, LossKind, PartOutcome, ThresholdOutcome};
 use hyperscale_core::stats::Window;
 
@@ -33,16 +33,17 @@ impl Oracle for ThresholdsTrue {
             let Some(result) = sim_client.result.as_ref().filter(|result| is_whole(result)) else {
                 continue;
             };
-            let measured = measured(view, result.job);
-            if measured.requests == 0 {
-                continue;
-            }
-            let thresholds = &sim_client.spec.plan.thresholds;
+            let plan = &sim_client.spec.plan;
+            let thresholds = &plan.thresholds;
             if thresholds.len() != result.thresholds.len() {
                 let what = format!("{:?} lacks the outcome of a threshold", result.job);
                 return broken(Self::INV, what);
             }
             for (threshold, outcome) in thresholds.iter().zip(result.thresholds.iter()) {
+                let measured = measured(view, result.job, plan, threshold.family);
+                if measured.requests == 0 {
+                    continue;
+                }
                 // What ended the job has failed, whatever its clean-up measured.
                 let named = format!("{}: {}", outcome.metric, outcome.text);
                 let has_aborted = threshold.abort_on_fail && result.reason == named;
@@ -75,12 +76,20 @@ fn is_whole(result: &JobResult) -> bool {
         && result.parts.iter().all(|part| part.outcome != PartOutcome::Missing)
 }
 
-fn measured(view: &View<'_>, job: JobId) -> Sums {
+/// What the runs of a job did, and their requests that speak so.
+fn measured(view: &View<'_>, job: JobId, plan: &Plan, family: Family) -> Sums {
+    let speaks = |ix: WorkflowIx| {
+        let workflow = plan.workflows.get(usize::from(ix.get()));
+        let mut requests = workflow.into_iter().flat_map(Workflow::requests);
+        requests.any(|request| request.talk.family() == family)
+    };
     let mut sum = Sums::default();
-    let runs = view.truth.runs.iter().filter(|run| run.run.shard.job == job);
-    for end in runs.filter_map(|run| run.end) {
-        sum.requests += end.requests;
-        sum.failed += end.failed;
+    for run in view.truth.runs.iter().filter(|run| run.run.shard.job == job) {
+        let Some(end) = run.end else { continue };
+        if speaks(run.run.shard.workflow) {
+            sum.requests += end.requests;
+            sum.failed += end.failed;
+        }
         sum.iterations += end.iterations;
         sum.dropped += end.dropped;
     }

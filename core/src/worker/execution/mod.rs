@@ -262,7 +262,7 @@ impl Execution {
     }
 
     fn on_ended(&mut self, cx: &mut Cx<'_>, ending: Ending) -> Events<Event> {
-        let Ending { run: id, completed, progress, totals } = ending;
+        let Ending { run: id, at, completed, progress, totals } = ending;
         let Some(run) = self.edit(id) else {
             cx.count(Stat::MessageStale);
             return Events::none();
@@ -272,7 +272,7 @@ impl Execution {
             return Events::none();
         }
         cx.count(Stat::RunEnded);
-        run.close_park(cx.now());
+        run.end(at, cx.now());
         run.observe(progress);
         let end = if completed { RunEnd::Completed } else { RunEnd::Stopped };
         self.finish(cx, id, end, totals)

@@ -184,12 +184,20 @@ impl Run {
         self.cut = self.cut.max(Some(cut.after(Duration::from_nanos(1))));
     }
 
+    /// Its engine was done with it then: what its node did until it heard so is no part of it.
+    pub(in crate::worker) fn end(&mut self, at: Option<PlanTime>, now: Instant) {
+        let Some(now) = self.plan_time(now) else { return };
+        let at = at.map_or(now, |at| at.min(now));
+        self.ended_at = Some(at);
+        self.parks.end(at);
+        self.parks.end_wait(at, self.progress);
+    }
+
     /// The engine let go of it; it must have moved to its last state. Answers the core it was on.
-    ///
-    /// A clock that was slewed back may read less than the last second that was cut; what was
-    /// measured after the cut is no part of that second.
     pub(in crate::worker) fn let_go(&mut self, now: Instant) -> Option<u16> {
-        self.ended_at = self.plan_time(now).max(self.cut);
+        // A clock that was slewed back may read less than the last second that was cut; what was
+        // measured after the cut is no part of that second.
+        self.ended_at = self.ended_at.or_else(|| self.plan_time(now)).max(self.cut);
         self.core.take()
     }
 

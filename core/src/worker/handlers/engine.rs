@@ -18,8 +18,8 @@ impl Worker {
             EngineEvent::Measured { run, thousandths } => {
                 execution::Input::Measured { run, thousandths }
             }
-            EngineEvent::Ended { run, completed, progress, totals } => {
-                execution::Input::Ended(Ending { run, completed, progress, totals })
+            EngineEvent::Ended { run, at, completed, progress, totals } => {
+                execution::Input::Ended(Ending { run, at, completed, progress, totals })
             }
             EngineEvent::Reported { run, second, progress, totals } => {
                 if self.execution.is_live(run) {

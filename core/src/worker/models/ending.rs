@@ -2,6 +2,7 @@
 
 use crate::ids::RunId;
 use crate::input::Progress;
+use crate::plan::PlanTime;
 use crate::stats::Totals;
 
 /// A run issues nothing more, and the engine has forgotten it.
@@ -9,6 +10,8 @@ use crate::stats::Totals;
 pub(in crate::worker) struct Ending {
     /// The run.
     pub(in crate::worker) run: RunId,
+    /// When, if it had begun.
+    pub(in crate::worker) at: Option<PlanTime>,
     /// Whether it did all its slice asked.
     pub(in crate::worker) completed: bool,
     /// Its last counters.

@@ -55,6 +55,12 @@ impl Parks {
         self.unsettled = Some(Unsettled { before, folded });
     }
 
+    /// The run is over. A span that began only after that never was one.
+    pub(in crate::worker) fn end(&mut self, at: PlanTime) {
+        self.open = self.open.take().filter(|(from, _)| *from < at);
+        self.close(at);
+    }
+
     /// VUs begin nothing from now on.
     pub(in crate::worker) fn wait(&mut self, from: PlanTime) {
         self.waits.get_or_insert(from);
@@ -135,6 +141,17 @@ mod tests {
             parks.close(at(until));
         }
         assert_eq!(parks.into_closed().into_vec(), [span(5, 9, 0), span(9, 9, 0), span(9, 12, 0)]);
+    }
+
+    #[test]
+    fn a_span_that_began_after_the_end_is_none() {
+        let mut parks = Parks::default();
+        parks.open(at(5), progress(1, 0));
+        let mut late = parks.clone();
+        parks.end(at(8));
+        late.end(at(5));
+        assert_eq!(parks.into_closed().into_vec(), [span(5, 8, 0)]);
+        assert!(late.into_closed().is_empty());
     }
 
     #[test]

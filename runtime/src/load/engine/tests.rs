@@ -127,7 +127,7 @@ impl Bench {
             match self.event() {
                 EngineEvent::Progressed { .. } | EngineEvent::Measured { .. } => {}
                 EngineEvent::Reported { second, totals, .. } => reports.push((second, *totals)),
-                EngineEvent::Ended { completed, progress, totals, run } => {
+                EngineEvent::Ended { completed, progress, totals, run, at: _ } => {
                     assert_eq!(run, self.run);
                     return Ended { completed, progress, totals: *totals, reports };
                 }

@@ -99,7 +99,8 @@ async fn stopped(control: &mut watch::Receiver<Control>) -> End {
 
 fn never_started(run: RunId, requests: usize) -> EngineEvent {
     let totals = Box::new(Meter::new(requests, 0).totals(0));
-    EngineEvent::Ended { run, completed: false, progress: Progress::default(), totals }
+    let progress = Progress::default();
+    EngineEvent::Ended { run, at: None, completed: false, progress, totals }
 }
 
 async fn prepare(

@@ -485,6 +485,7 @@ impl Run {
         let State { meter, pacer, .. } = &mut *state;
         let progress = pacer.progress();
         let totals = Box::new(meter.totals(progress.dropped));
-        EngineEvent::Ended { run: self.id, completed, progress, totals }
+        let at = self.permit.get().map(|permit| plan_time(crate::clock::now_ns(), &permit));
+        EngineEvent::Ended { run: self.id, at, completed, progress, totals }
     }
 }
