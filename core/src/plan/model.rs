@@ -20,6 +20,7 @@ use super::priority::Priority;
 use super::share::{PartShare, Share};
 use super::step::Step;
 use super::talk::Family;
+use super::talk::Word;
 use crate::bounded::BoundedVec;
 use crate::ids::WorkflowIx;
 use crate::limits;
@@ -120,6 +121,13 @@ impl Workflow {
         let first = usize::from(self.once).min(steps);
         let last = steps.saturating_sub(usize::from(self.last)).max(first);
         [0..first, first..last, last..steps]
+    }
+
+    /// Whether `on_start` opens a WebSocket or listens to events: the target then sees a VU between
+    /// its iterations, too.
+    pub fn holds_sessions(&self) -> bool {
+        let mut once = self.flow.iter().take(usize::from(self.once)).filter_map(Step::request);
+        once.any(|request| request.talk.word() == Some(Word::Open))
     }
 
     /// What every iteration does.

@@ -86,6 +86,17 @@ pub struct Pacer {
     is_closed: bool,
     /// VUs that begin nothing more.
     retired: u32,
+    sessions: Sessions,
+}
+
+/// What VUs keep open at the target between their iterations.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Sessions {
+    /// The workflow has nothing of the kind.
+    Never,
+    /// Nothing was issued since the start, or since all were cut off.
+    Closed,
+    Open,
 }
 
 #[derive(Clone, Debug)]
@@ -165,6 +176,8 @@ impl Pacer {
                 }
             },
         };
+        let sessions =
+            if slice.workflow.holds_sessions() { Sessions::Closed } else { Sessions::Never };
         Self {
             work,
             share,
@@ -177,6 +190,7 @@ impl Pacer {
             done: false,
             is_closed: false,
             retired: 0,
+            sessions,
         }
     }
 
@@ -248,6 +262,19 @@ impl Pacer {
             Queue::Arrivals { .. } | Queue::Shared { .. } => {}
             Queue::Rounds(rounds) => rounds.on_retired(slot),
             Queue::Ramping { crew, .. } => crew.retire(slot),
+        }
+    }
+
+    /// Whether VUs without an open iteration may have something open at the target. It is load like
+    /// a request, and must end with the permit (run-exclusive).
+    pub fn has_sessions(&self) -> bool {
+        self.sessions == Sessions::Open
+    }
+
+    /// Every VU was cut off, with all that it had open.
+    pub fn on_interrupted(&mut self) {
+        if self.has_sessions() {
+            self.sessions = Sessions::Closed;
         }
     }
 
@@ -403,6 +430,9 @@ impl Pacer {
             *open = true;
         }
         self.counts.started = self.counts.started.saturating_add(1);
+        if self.sessions == Sessions::Closed {
+            self.sessions = Sessions::Open;
+        }
         Pace::Issue(Issue { slot, vu: self.share.vu(slot), item, index, due })
     }
 }

@@ -47,6 +47,17 @@ pub struct Scene<'a> {
 }
 
 impl Scene<'_> {
+    /// Writes down how a run did its duty. The last hunger that was written down may have gone on.
+    fn on_duty(&mut self, place: usize, duty: &duty::Duty) {
+        let clock = self.clock;
+        let truth = &mut self.truth.runs[place];
+        truth.shape = duty.shape();
+        truth.hungers.pop();
+        let news = duty.hungers().iter().skip(truth.hungers.len());
+        let true_at = |local: u64| clock.true_at(Instant::from_nanos(local));
+        truth.hungers.extend(news.map(|(from, until)| (true_at(*from), true_at(*until))));
+    }
+
     /// The true time of a local instant.
     pub fn true_at(&self, local: u64) -> u64 {
         self.clock.true_at(Instant::from_nanos(local))

@@ -171,7 +171,8 @@ impl Run {
         while !self.is_over {
             self.cut_seconds(permit, scene, told);
             self.end_stages(permit, scene);
-            if self.cursor >= permit.until.as_nanos() {
+            let is_present = || self.pacer.has_sessions() || self.users.iter().any(|of| of.is_open);
+            if self.cursor >= permit.until.as_nanos() && is_present() {
                 self.interrupt(scene);
             }
             let wake = self.issue(permit, scene);
@@ -189,7 +190,7 @@ impl Run {
             }
             self.cursor = next.max(self.cursor + 1).min(now);
         }
-        self.tell_duty(scene);
+        scene.on_duty(self.place, &self.duty);
         let is_starving = self.is_starved && !self.told_starved;
         let progress = self.progress();
         if is_starving || (now >= self.next_beat && progress != self.told) {
@@ -202,22 +203,12 @@ impl Run {
         }
     }
 
-    /// Writes down how it did its duty. The last hunger that was written down may have gone on.
-    fn tell_duty(&self, scene: &mut Scene<'_>) {
-        let clock = scene.clock;
-        let truth = &mut scene.truth.runs[self.place];
-        truth.shape = self.duty.shape();
-        truth.hungers.pop();
-        let news = self.duty.hungers().iter().skip(truth.hungers.len());
-        let true_at = |local: u64| clock.true_at(Instant::from_nanos(local));
-        truth.hungers.extend(news.map(|(from, until)| (true_at(*from), true_at(*until))));
-    }
-
     /// What is open ends here: the target sees its connections closed.
     fn interrupt(&mut self, scene: &mut Scene<'_>) {
         for slot in 0..self.users.len() as u32 {
             self.cut_off(slot, scene);
         }
+        self.pacer.on_interrupted();
         self.ends.clear();
         self.cap.iter_mut().for_each(|cap| cap.forget(self.cursor));
     }
@@ -225,6 +216,9 @@ impl Run {
     /// What one VU has open ends here.
     fn cut_off(&mut self, slot: u32, scene: &mut Scene<'_>) {
         let user = &mut self.users[slot as usize];
+        if user.hang_up(&self.script) {
+            scene.truth.on_closed(self.place, scene.true_at(self.cursor));
+        }
         if !std::mem::replace(&mut user.is_open, false) {
             return;
         }
@@ -251,7 +245,7 @@ impl Run {
         let totals = Box::new(self.meter.totals());
         let over = scene.true_at(self.cursor);
         let cut = self.meter.cut((u32::MAX, over), &totals, progress);
-        self.tell_duty(scene);
+        scene.on_duty(self.place, &self.duty);
         let truth = &mut scene.truth.runs[self.place];
         truth.end = Some(cut);
         truth.over = Some(over);

@@ -22,6 +22,8 @@ pub struct Script {
     pub acts: [Range<usize>; 3],
     /// Some of them are blocks.
     pub has_blocks: bool,
+    /// What `on_start` opens stays open between iterations.
+    pub holds_sessions: bool,
     /// Slots whose values other workflows take.
     pub hands_on: Vec<u16>,
 }
@@ -98,6 +100,7 @@ impl Script {
             steps: workflow.flow.to_vec(),
             acts: workflow.acts(),
             has_blocks,
+            holds_sessions: workflow.holds_sessions(),
             hands_on: workflow.hands_on.to_vec(),
         }
     }
@@ -166,7 +169,13 @@ impl User {
     pub fn is_to_leave(&self, script: &Script) -> bool {
         let [once, _, last] = &script.acts;
         let has_session = once.is_empty() || self.settled.is_some();
-        self.has_begun && !self.is_open && !last.is_empty() && has_session
+        let takes_leave = !last.is_empty() || script.holds_sessions;
+        self.has_begun && !self.is_open && takes_leave && has_session
+    }
+
+    /// It is cut off. Whether the target sees a session of it end, which it has to open again.
+    pub fn hang_up(&mut self, script: &Script) -> bool {
+        script.holds_sessions && self.settled.take().is_some()
     }
 
     /// Begins what is `on_stop`.

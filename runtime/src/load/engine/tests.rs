@@ -544,3 +544,61 @@ fn a_dropped_engine_ends_its_threads() {
     let drained = async { while events.recv().await.is_some() {} };
     runtime.block_on(async { tokio::time::timeout(LIMIT, drained).await }).unwrap();
 }
+
+/// A workflow whose VUs open a WebSocket `on_start` and then think, and what its target sees: `true`
+/// for one that opens, `false` for one that ends. The target ends the first ones itself.
+fn listeners(executor: Executor, dropped: usize) -> (Slice, std::sync::mpsc::Receiver<bool>) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let base = format!("http://{}", listener.local_addr().unwrap());
+    let (tell, seen) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        for (nth, stream) in listener.incoming().flatten().enumerate() {
+            let tell = tell.clone();
+            std::thread::spawn(move || {
+                let mut socket = tungstenite::accept(stream).unwrap();
+                tell.send(true).ok();
+                while nth >= dropped && socket.read().is_ok() {}
+                tell.send(false).ok();
+            });
+        }
+    });
+    let plan = format!(
+        "base_url: {base}\nworkflows: {{w: {{executor: per-vu-iterations, vus: 1, on_start: \
+         [{{websocket: /}}], flow: [{{think: 5ms}}]}}}}"
+    );
+    let plan = crate::plan_text::parse_and_check(&plan, "plan").unwrap();
+    let mut slice = slice(executor, &base, plan.workflows[0].flow.to_vec());
+    slice.workflow.once = 1;
+    (slice, seen)
+}
+
+#[test]
+fn the_session_of_an_idle_vu_ends_with_the_permit_and_begins_again_with_the_next() {
+    let (slice, seen) = listeners(per_vu(1, 9), 0);
+    let mut bench = Bench::start(slice);
+    assert_eq!(bench.event(), EngineEvent::Prepared { run: bench.run });
+    let zero = clock::now();
+    bench.permit(1, FOREVER, zero);
+    bench.progressed(|progress| progress.ended == 1);
+    bench.permit(1, Duration::from_millis(10), zero);
+    assert_eq!([(); 2].map(|()| seen.recv_timeout(LIMIT)), [Ok(true), Ok(false)]);
+    bench.permit(2, FOREVER, zero);
+    assert_eq!(seen.recv_timeout(LIMIT), Ok(true));
+}
+
+#[test]
+fn a_session_that_its_target_ended_is_opened_again() {
+    let (slice, seen) = listeners(per_vu(1, 1_000_000), 1);
+    let _bench = Bench::begin(slice);
+    assert_eq!([(); 3].map(|()| seen.recv_timeout(LIMIT)), [Ok(true), Ok(false), Ok(true)]);
+}
+
+#[test]
+fn a_vu_that_goes_off_duty_closes_its_session() {
+    let plan = "base_url: demo\nworkflows: {w: {executor: ramping-vus, stages: '1s:1, 1ms:0, 1h:0', \
+                flow: [{get: /}]}}";
+    let plan = crate::plan_text::parse_and_check(plan, "plan").unwrap();
+    let (slice, seen) = listeners(plan.workflows[0].executor.clone(), 0);
+    let _bench = Bench::begin(slice);
+    assert_eq!([(); 2].map(|()| seen.recv_timeout(LIMIT)), [Ok(true), Ok(false)]);
+}

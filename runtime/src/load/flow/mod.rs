@@ -50,6 +50,8 @@ pub(super) struct Flow {
     /// Where the steps are that a VU does before its first iteration, in every iteration, and after
     /// its last one.
     pub(super) acts: [Range<usize>; 3],
+    /// A VU has something to do after its last iteration: `on_stop`, or closing what it holds.
+    pub(super) takes_leave: bool,
     /// How many of the steps are requests.
     pub(super) requests: usize,
     /// The places of groups.
@@ -184,6 +186,7 @@ impl Flow {
         let told = wire_log::Wanted::now();
         Ok(Self {
             steps,
+            takes_leave: !acts[2].is_empty() || slice.workflow.holds_sessions(),
             acts,
             requests,
             groups,

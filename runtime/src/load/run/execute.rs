@@ -167,7 +167,7 @@ async fn pace(run: &Rc<Run>, control: &mut watch::Receiver<Control>, mut alarm: 
             }
             wake = wake.min(run.grace_ends());
         }
-        if run.is_busy() {
+        if run.is_present() {
             wake = wake.min(run.permitted_until());
         }
         wake = wake.min(next_tick).max(now + NAP_NS);

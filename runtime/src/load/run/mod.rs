@@ -178,7 +178,7 @@ impl Run {
 
     fn hand(self: &Rc<Self>, state: &mut State, issue: Issue) {
         let is_warm_up = issue.due < PlanTime::at(self.slice.workflow.warm_up);
-        state.begin(issue, is_warm_up, !self.flow.acts[2].is_empty());
+        state.begin(issue, is_warm_up, self.flow.takes_leave);
         self.rouse(state, issue.slot);
     }
 
@@ -343,7 +343,7 @@ impl Run {
 
     /// Whether a user that has something to do at its end has to leave now.
     fn is_off_duty(&self, state: &State, slot: u32, now: u64) -> bool {
-        let permit = self.permit.get().filter(|_| !self.flow.acts[2].is_empty());
+        let permit = self.permit.get().filter(|_| self.flow.takes_leave);
         permit.is_some_and(|permit| state.pacer.is_off_duty(slot, plan_time(now, &permit)))
     }
 
@@ -457,9 +457,14 @@ impl Run {
         self.permit.get().map_or(u64::MAX, |permit| permit.until.as_nanos())
     }
 
-    /// Whether items are open that no permit covers any more.
+    /// Whether the target may have an item or a session of it open.
+    pub(super) fn is_present(&self) -> bool {
+        self.is_busy() || self.state.borrow().pacer.has_sessions()
+    }
+
+    /// Whether something is open that no permit covers any more.
     pub(super) fn has_lapsed(&self, now: u64) -> bool {
-        self.is_busy() && !self.permits(now)
+        self.is_present() && !self.permits(now)
     }
 
     /// Interrupts what is open and closes every connection: another worker may be about to take
@@ -472,6 +477,7 @@ impl Run {
         for slot in 0..self.slice.share.vus {
             state.cut_off(slot);
         }
+        state.pacer.on_interrupted();
     }
 
     /// Ends the run and gives the last event.

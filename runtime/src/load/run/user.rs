@@ -77,6 +77,8 @@ struct User {
 pub(in crate::load) struct Settled {
     memory: Memory,
     cookies: Jar,
+    /// A WebSocket, or a stream of events, was open.
+    has_channel: bool,
 }
 
 /// What is `on_start` and failed is not tried again sooner, nanoseconds; each time twice as long,
@@ -101,6 +103,11 @@ impl User {
     async fn iterate(&mut self, run: &Rc<Run>, issue: &Issue) {
         let now = run.permitted().await;
         self.has_started = false;
+        if self.settled.as_ref().is_some_and(|of| of.has_channel) && self.visitor.has_lost_channel()
+        {
+            // As a real client does, it connects again: else it would be no load from here on.
+            self.forget_session(run).await;
+        }
         let mut times = Times { started: now, due: run.due(issue) };
         let mut done = self.visit(run, issue, &mut times).await;
         // Whoever ends the session before anything else wants another one for this iteration: its
@@ -167,9 +174,7 @@ impl User {
             self.walk(run, issue, last.clone(), times).await;
         }
         // Whoever comes back after that begins anew.
-        self.visitor.hang_up(true).await;
-        self.settled = None;
-        run.on_settled(self.slot, None);
+        self.forget_session(run).await;
         run.on_free(self.slot, now_ns());
     }
 
@@ -180,11 +185,15 @@ impl User {
         self.retires |= stopped == Some(Stop::Vu);
         let is_over = stopped == Some(Stop::Session);
         if is_over {
-            self.visitor.hang_up(true).await;
-            self.settled = None;
-            run.on_settled(self.slot, None);
+            self.forget_session(run).await;
         }
         is_over
+    }
+
+    async fn forget_session(&mut self, run: &Run) {
+        self.visitor.hang_up(true).await;
+        self.settled = None;
+        run.on_settled(self.slot, None);
     }
 
     /// Does a part of the flow.
@@ -307,9 +316,9 @@ impl User {
     }
 
     fn settle(&mut self, run: &Run) {
-        self.visitor.settle();
+        let has_channel = self.visitor.settle();
         let (memory, cookies) = (self.visitor.memory.clone(), self.visitor.browser.cookies.clone());
-        let settled = Rc::new(Settled { memory, cookies });
+        let settled = Rc::new(Settled { memory, cookies, has_channel });
         run.on_settled(self.slot, Some(settled.clone()));
         self.settled = Some(settled);
     }

@@ -233,9 +233,15 @@ impl Visitor {
         Answer { exchange, lost: None, site, due }
     }
 
-    /// The VU's `on_start` is over: what it opened lasts as long as its session.
-    pub(super) fn settle(&mut self) {
-        self.channel.iter_mut().for_each(|channel| channel.is_settled = true);
+    /// The VU's `on_start` is over: what it opened lasts as long as its session. Whether there is
+    /// any such thing.
+    pub(super) fn settle(&mut self) -> bool {
+        self.channel.as_mut().is_some_and(|channel| channel.keep())
+    }
+
+    /// Whether that was ended by the target, or as the VU was cut off.
+    pub(super) fn has_lost_channel(&self) -> bool {
+        self.channel.as_deref().is_none_or(Channel::is_lost)
     }
 
     /// An iteration is over, or the session: closes the WebSocket that was its own.

@@ -100,6 +100,17 @@ impl Channel {
         self.parser.forget();
     }
 
+    /// What is open becomes the VU's own. Whether anything is.
+    pub(in crate::load) fn keep(&mut self) -> bool {
+        self.is_settled = self.socket.is_some();
+        self.is_settled
+    }
+
+    /// Whether the VU's own has ended, and no step asked for that.
+    pub(in crate::load) fn is_lost(&self) -> bool {
+        self.is_settled && self.socket.as_deref().is_some_and(Socket::has_ended)
+    }
+
     /// Closes what is open, and gives the target a moment to do so as well: it may not have read
     /// yet what was said last.
     pub(in crate::load) async fn part(&mut self) {

@@ -224,6 +224,11 @@ impl Socket {
         wire.has_parted && wire.ended.is_some()
     }
 
+    /// Whether nothing more comes, for whatever reason.
+    pub(super) fn has_ended(&self) -> bool {
+        self.wire.borrow().ended.is_some()
+    }
+
     /// The oldest message that is `wanted`, from a place on, which moves behind all that were
     /// looked at. Others stay for whoever asks for them.
     pub(super) fn poll_message(
