@@ -10,7 +10,7 @@ workflows:
   customers:
     executor: constant-vus
     vus: 5
-    duration: 5s
+    duration: ${env.DURATION:-5s}
     headers: {Accept: application/json}
     on_start:
       - name: sign in

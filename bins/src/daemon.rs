@@ -1,4 +1,4 @@
-//! What the three node programs share: arguments, configuration, logging, signals, exit codes.
+//! What `gate`, `manager` and `worker` share: configuration and signals.
 //!
 //! A setting comes from the configuration file alone; the command line says where it is and how to
 //! log, `RUST_LOG` what. The first SIGTERM, SIGINT or SIGHUP asks the node to drain, the second
@@ -6,39 +6,21 @@
 
 use std::future::Future;
 use std::path::PathBuf;
-use std::process::ExitCode;
 
-use clap::{Args as _, Command, FromArgMatches as _};
 use hyperscale_runtime::config::{self, NodeFile};
-use tracing_subscriber::filter::LevelFilter;
 
-use crate::exit::{self, Exit};
+use crate::args::Node;
+use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::interrupt::Interrupt;
-use crate::log::{self, Format};
-use crate::nodes;
 use crate::output;
 
 /// What a signal does, as `--help` shows it.
-const SIGNALS: &str = "Signals:
-    The first SIGTERM, SIGINT or SIGHUP drains the node: it takes nothing new, hands over what
-    others can go on with (a gate its jobs, a leader its leadership), finishes the rest and ends
-    with 0; after `drain_timeout_ms` (30 s) it ends all the same. `POST /v1/drain` asks a gate for
-    the same. Nodes drain one by one, each on its own signal. The second signal ends the process at
-    once.";
-
-#[derive(clap::Args, Debug)]
-struct Args {
-    /// The node's TOML file
-    #[arg(long, value_name = "FILE")]
-    config: PathBuf,
-    /// Check the file, start nothing
-    #[arg(long)]
-    validate_config: bool,
-    /// Shape of log lines on standard error; RUST_LOG chooses them (default: info)
-    #[arg(long, value_enum, default_value_t)]
-    log_format: Format,
-}
+pub(crate) const SIGNALS: &str = "The first SIGTERM, SIGINT or SIGHUP drains the node: it takes \
+    nothing new, hands over what others can go on with (a gate its jobs, a leader its leadership), \
+    finishes the rest and ends with 0; after `drain_timeout_ms` (30 s) it ends all the same. `POST \
+    /v1/drain` asks a gate for the same. Nodes drain one by one, each on its own signal. The \
+    second signal ends the process at once.";
 
 /// Where a node was started from and what stops it.
 #[derive(Debug)]
@@ -49,39 +31,11 @@ pub(crate) struct Launch {
     pub(crate) interrupt: Interrupt,
 }
 
-/// A gate.
-pub fn gate() -> ExitCode {
-    main("hyperscale-gate", nodes::run_gate)
-}
-
-/// A manager.
-pub fn manager() -> ExitCode {
-    main("hyperscale-manager", nodes::run_manager)
-}
-
-/// A worker.
-pub fn worker() -> ExitCode {
-    main("hyperscale-worker", nodes::run_worker)
-}
-
 /// Runs a node until it has drained.
-fn main<F, R>(name: &'static str, run: impl FnOnce(F, Launch) -> R) -> ExitCode
-where
-    F: NodeFile,
-    R: Future<Output = Result<(), Failure>>,
-{
-    let command = Args::augment_args(Command::new(name))
-        .version(env!("CARGO_PKG_VERSION"))
-        .after_help(format!("{SIGNALS}\n\n{}", exit::HELP));
-    let args = match Args::from_arg_matches(&command.get_matches()) {
-        Ok(args) => args,
-        Err(error) => error.exit(),
-    };
-    log::init(args.log_format, LevelFilter::INFO, None, false);
-    super::ended(started(args, run))
-}
-
-fn started<F, R>(args: Args, run: impl FnOnce(F, Launch) -> R) -> Result<Exit, Failure>
+pub(crate) async fn serve<F, R>(
+    args: &Node,
+    run: impl FnOnce(F, Launch) -> R,
+) -> Result<Exit, Failure>
 where
     F: NodeFile,
     R: Future<Output = Result<(), Failure>>,
@@ -91,11 +45,9 @@ where
         output::line(format_args!("{}: ok", args.config.display()))?;
         return Ok(Exit::Ok);
     }
-    super::runtime()?.block_on(async {
-        run(file, Launch { config: args.config, interrupt: Interrupt::listen(1)? }).await?;
-        tracing::info!("drained");
-        Ok(Exit::Ok)
-    })
+    run(file, Launch { config: args.config.clone(), interrupt: Interrupt::listen(1)? }).await?;
+    tracing::info!("drained");
+    Ok(Exit::Ok)
 }
 
 #[cfg(test)]

@@ -41,8 +41,8 @@ pub(crate) const HELP: &str = "Exit codes:
    99  a threshold failed
   104  invalid plan or configuration
   105  interrupted or cancelled
-  111  degraded: load is missing from the result or was not issued, a workflow was cancelled, or it
-       is not known of a threshold whether it held
+  111  degraded: load is missing from the result or was not issued, a workflow
+       was cancelled, or it is not known of a threshold whether it held
   112  no gate available
 When several apply: 105, then 111, then 99, then 1.";
 

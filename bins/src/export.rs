@@ -1,10 +1,11 @@
-//! The file that a summary is exported to: opened before any load starts, so that a run is not
-//! wasted on a path that cannot be written, and written when the run has ended.
+//! Files with a summary or a report: opened before any load starts, so that a run is not wasted on
+//! a path that cannot be written, written when the run has ended, and read for comparisons.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
+use hyperscale_runtime::report;
 use hyperscale_runtime::summary::Summary;
 
 use crate::failure::Failure;
@@ -32,14 +33,17 @@ impl Export {
         Ok(Self { path: path.to_owned(), file, is_new })
     }
 
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
     /// Replaces what the file holds by the summary.
     ///
     /// # Errors
     /// The system's; the file then holds a part of the summary.
-    pub(crate) fn write(mut self, summary: &Summary) -> Result<(), Failure> {
+    pub(crate) fn write(mut self, text: &str) -> Result<(), Failure> {
         self.is_new = false;
-        let text = serde_json::to_string_pretty(summary).map_err(Failure::other)? + "\n";
-        match self.replace(&text) {
+        match self.replace(text) {
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
                 Err(unwritten(&self.path, &error))
             }
@@ -65,6 +69,45 @@ impl Drop for Export {
             let _ = std::fs::remove_file(&self.path);
         }
     }
+}
+
+/// The runs in summaries and reports, and in folders of them. A run that is there as both is one:
+/// twice, it would make runs seem more alike than they are.
+///
+/// # Errors
+/// The first file that is neither, or folder that has none.
+pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Summary>, Failure> {
+    let mut runs: Vec<Summary> = Vec::new();
+    for path in paths {
+        let files = files(path).map_err(|error| unread(path, error))?;
+        if files.is_empty() {
+            return Err(unread(path, "it has no .json or .html file"));
+        }
+        for file in files {
+            let text = fs::read_to_string(&file).map_err(|error| unread(&file, error))?;
+            let run = report::read(&text).map_err(|error| unread(&file, error))?;
+            if !runs.contains(&run) {
+                runs.push(run);
+            }
+        }
+    }
+    Ok(runs)
+}
+
+fn files(path: &Path) -> io::Result<Vec<PathBuf>> {
+    if !path.is_dir() {
+        return Ok(vec![path.to_owned()]);
+    }
+    let all = fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
+    let mut all = all.collect::<io::Result<Vec<_>>>()?;
+    all.retain(|file| file.extension().is_some_and(|of| of == "json" || of == "html"));
+    all.sort();
+    Ok(all)
+}
+
+fn unread(path: &Path, why: impl std::fmt::Display) -> Failure {
+    let fix = "name what `--summary-export` or `--report` wrote";
+    Failure::other(format!("no run can be read from {}: {why}; {fix}", path.display()))
 }
 
 fn unwritten(path: &Path, error: &io::Error) -> Failure {

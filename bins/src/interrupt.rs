@@ -3,11 +3,12 @@
 //! A process that was started to outlive its terminal (`nohup`) ignores SIGHUP, and goes on to.
 
 use std::future::poll_fn;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::exit::Exit;
 use crate::failure::Failure;
@@ -18,7 +19,10 @@ const SAME: Duration = Duration::from_millis(500);
 
 /// How many requests came.
 #[derive(Clone, Debug)]
-pub(crate) struct Interrupt(watch::Receiver<u32>);
+pub(crate) struct Interrupt {
+    seen: watch::Receiver<u32>,
+    pressed: Arc<Notify>,
+}
 
 impl Interrupt {
     /// Listens from here on; the signal after so many ends the process.
@@ -35,9 +39,14 @@ impl Interrupt {
         }
         let mut signals = kinds.into_iter().map(handler).collect::<Result<Vec<_>, _>>()?;
         let (asked, seen) = watch::channel(0);
+        let pressed = Arc::new(Notify::new());
+        let key = pressed.clone();
         tokio::spawn(async move {
             for times in 1..=patience {
-                any(&mut signals).await;
+                tokio::select! {
+                    () = any(&mut signals) => {}
+                    () = key.notified() => {}
+                }
                 asked.send_replace(times);
                 tokio::time::sleep(SAME).await;
                 forget(&mut signals).await;
@@ -45,14 +54,19 @@ impl Interrupt {
             any(&mut signals).await;
             std::process::exit(Exit::Interrupted as i32);
         });
-        Ok(Self(seen))
+        Ok(Self { seen, pressed })
+    }
+
+    /// Counts as a signal: a terminal whose keys are read one by one sends none.
+    pub(crate) fn on_key(&self) {
+        self.pressed.notify_one();
     }
 
     /// One that comes when the sender says so.
     #[cfg(test)]
     pub(crate) fn manual() -> (watch::Sender<u32>, Self) {
         let (asked, seen) = watch::channel(0);
-        (asked, Self(seen))
+        (asked, Self { seen, pressed: Arc::default() })
     }
 
     /// Completes at the first signal, or at once if it has come.
@@ -62,7 +76,7 @@ impl Interrupt {
 
     /// Completes at the signal with this number, or at once if it has come.
     pub(crate) async fn asked_times(&self, times: u32) {
-        let mut seen = self.0.clone();
+        let mut seen = self.seen.clone();
         if seen.wait_for(|asked| *asked >= times).await.is_err() {
             std::future::pending::<()>().await;
         }

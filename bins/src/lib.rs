@@ -6,66 +6,77 @@
 
 mod args;
 mod client;
+mod closing;
 mod commands;
-pub mod daemon;
+mod daemon;
 mod exit;
 mod export;
 mod failure;
 #[cfg(test)]
 mod fake;
 mod interrupt;
+mod live;
 mod log;
 mod nodes;
 mod output;
 mod plan_file;
-mod progress;
 
+use std::io::{self, IsTerminal as _};
 use std::process::ExitCode;
 
 use clap::Parser;
-use clap::error::ContextKind;
-use hyperscale_runtime::load::HTTP_LOG;
+use clap::error::{ContextKind, ErrorKind};
 use tracing_subscriber::filter::LevelFilter;
 
-use args::{Cli, Command, HttpDebug};
+use args::{Cli, Command};
 use exit::Exit;
 use failure::Failure;
+use log::Requests;
 
 /// Runs the command that the process's arguments ask for.
 pub fn main() -> ExitCode {
+    let words: Vec<_> = std::env::args_os().map(|of| of.to_string_lossy().into_owned()).collect();
+    if let Some(message) = commands::bench::misread(&words) {
+        return ended(Err(Failure::new(Exit::Usage, message)));
+    }
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
-        Err(answer) => return answered(&answer),
+        Err(answer) => return answered(&answer, &words),
     };
     let color = output::color(cli.no_color);
-    let told = match &cli.command {
-        Command::Run(run) => run.http_debug,
-        _ => None,
+    let (level, requests) = match &cli.command {
+        Command::Gate(_) | Command::Manager(_) | Command::Worker(_) => (LevelFilter::INFO, None),
+        Command::Ping(_) => (LevelFilter::WARN, Some(Requests::AsResult)),
+        Command::Run(run) if run.once => (LevelFilter::WARN, Some(Requests::AsResult)),
+        Command::Run(run) => (LevelFilter::WARN, run.http_debug.map(Requests::Beside)),
+        _ => (LevelFilter::WARN, None),
     };
-    let told = told.map(|which| match which {
-        HttpDebug::All => format!("{HTTP_LOG}=trace"),
-        HttpDebug::Failed => format!("{HTTP_LOG}=debug"),
-    });
-    log::init(cli.log_format, LevelFilter::WARN, told.as_deref(), color);
+    log::init(cli.log_format, level, requests, color && io::stderr().is_terminal());
     ended(runtime().and_then(|runtime| runtime.block_on(commands::perform(&cli.command, color))))
 }
 
 /// What was asked for by `--help`, or what is wrong with the command line.
-fn answered(answer: &clap::Error) -> ExitCode {
-    let printed = answer.print();
+fn answered(answer: &clap::Error, words: &[String]) -> ExitCode {
     if !answer.use_stderr() {
-        return ended(output::written(printed).map(|()| Exit::Ok));
+        return ended(output::written(answer.print()).map(|()| Exit::Ok));
     }
-    let command = answer.get(ContextKind::InvalidSubcommand).map(ToString::to_string);
-    if let Some(url) = command.filter(|command| command.contains([':', '/'])) {
-        output::note(&format!("One URL is loaded with `hyperscale bench {url}`."));
-    }
-    let flag = answer.get(ContextKind::InvalidArg).map(ToString::to_string);
-    let is_bench = std::env::args().nth(1).is_some_and(|command| command == "bench");
-    if let Some(here) = flag.as_deref().filter(|_| is_bench).and_then(commands::bench::meant) {
-        output::note(&format!("What others mean by `{}` is {here}.", flag.unwrap_or_default()));
-    }
-    Exit::Usage.into()
+    let told = |kind| answer.get(kind).map(ToString::to_string).unwrap_or_default();
+    let (command, flag) = (told(ContextKind::InvalidSubcommand), told(ContextKind::InvalidArg));
+    let is_unknown = answer.kind() == ErrorKind::UnknownArgument;
+    let meant =
+        words.get(1).filter(|_| is_unknown).and_then(|of| commands::bench::meant(of, &flag));
+    let message = if let Some(here) = meant {
+        format!("there is no `{flag}`: what others mean by it is {here}")
+    } else if [".yaml", ".yml", ".json"].iter().any(|end| command.ends_with(end)) {
+        format!("`{command}` is no command: a plan is run with `hyperscale run {command}`")
+    } else if command.contains([':', '/']) {
+        format!("`{command}` is no command: one URL is loaded with `hyperscale bench {command}`")
+    } else {
+        // Standard error is all there is to tell it on.
+        let _ = answer.print();
+        return Exit::Usage.into();
+    };
+    ended(Err(Failure::new(Exit::Usage, message)))
 }
 
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {

@@ -1,10 +1,24 @@
 //! Log lines on standard error.
 
-use std::io;
+use std::io::{self, Write};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use clap::ValueEnum;
-use tracing_subscriber::EnvFilter;
-use tracing_subscriber::filter::LevelFilter;
+use hyperscale_runtime::load::HTTP_LOG;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::layer;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{EnvFilter, Layer};
+
+/// Which requests are logged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub(crate) enum HttpDebug {
+    /// Every one.
+    All,
+    /// Those that failed, and those of which a check did.
+    Failed,
+}
 
 /// Shape of a log line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
@@ -16,17 +30,90 @@ pub(crate) enum Format {
     Json,
 }
 
-/// Starts logging; `RUST_LOG` wins over `level`. `more`, a target and its level, is logged whatever
-/// those say.
-pub(crate) fn init(format: Format, level: LevelFilter, more: Option<&str>, color: bool) {
+/// Which requests and responses are logged, and where.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Requests {
+    /// All, on standard output: they are what was asked for.
+    AsResult,
+    /// Among other log lines.
+    Beside(HttpDebug),
+}
+
+/// While there is one, log lines wait: the terminal shows something else.
+#[derive(Debug)]
+pub(crate) struct Held(());
+
+static HELD: Mutex<Option<Vec<u8>>> = Mutex::new(None);
+/// Lines beyond so many bytes are not kept.
+const HELD_MAX: usize = 1 << 20;
+
+/// Starts logging; `RUST_LOG` wins over `level`, and `requests` are logged whatever those say.
+pub(crate) fn init(format: Format, level: LevelFilter, requests: Option<Requests>, color: bool) {
     let filter = EnvFilter::builder().with_default_directive(level.into()).from_env_lossy();
-    let more = more.and_then(|directive| directive.parse().ok());
-    let filter = more.into_iter().fold(filter, EnvFilter::add_directive);
-    let lines =
-        tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).with_ansi(color);
-    // A second start, as in tests, keeps the first.
-    let _ = match format {
-        Format::Text => lines.try_init(),
-        Format::Json => lines.json().try_init(),
+    let only_once = requests.and_then(|_| format!("{HTTP_LOG}=off").parse().ok());
+    let filter = only_once.into_iter().fold(filter, EnvFilter::add_directive);
+    let requests = requests.map(|which| {
+        let (level, writer) = match which {
+            Requests::AsResult => (LevelFilter::TRACE, BoxMakeWriter::new(io::stdout)),
+            Requests::Beside(HttpDebug::All) => {
+                (LevelFilter::TRACE, BoxMakeWriter::new(io::stderr))
+            }
+            Requests::Beside(HttpDebug::Failed) => {
+                (LevelFilter::DEBUG, BoxMakeWriter::new(io::stderr))
+            }
+        };
+        let lines = layer().with_writer(writer).with_ansi(false).log_internal_errors(false);
+        let lines = match format {
+            Format::Text => lines.without_time().with_level(false).with_target(false).boxed(),
+            Format::Json => lines.json().boxed(),
+        };
+        lines.with_filter(Targets::new().with_target(HTTP_LOG, level))
+    });
+    let lines = layer().with_writer(|| Stderr).with_ansi(color).log_internal_errors(false);
+    let lines = match format {
+        Format::Text => lines.boxed(),
+        Format::Json => lines.json().boxed(),
     };
+    let all = requests.map(Layer::boxed).into_iter().chain([lines.with_filter(filter).boxed()]);
+    // A second start, as in tests, keeps the first.
+    let _ = tracing_subscriber::registry().with(all.collect::<Vec<_>>()).try_init();
+}
+
+impl Held {
+    pub(crate) fn new() -> Self {
+        *held() = Some(Vec::new());
+        Self(())
+    }
+}
+
+impl Drop for Held {
+    fn drop(&mut self) {
+        let mut lines = held().take().unwrap_or_default();
+        if lines.len() >= HELD_MAX {
+            lines.extend(b"further log lines were left out: `--no-tui` shows all\n");
+        }
+        let _ = io::stderr().write_all(&lines);
+    }
+}
+
+/// Standard error, once nothing holds it.
+struct Stderr;
+
+impl Write for Stderr {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        match held().as_mut() {
+            None => return io::stderr().write(line),
+            Some(lines) if lines.len() < HELD_MAX => lines.extend(line),
+            Some(_) => {}
+        }
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn held() -> MutexGuard<'static, Option<Vec<u8>>> {
+    HELD.lock().unwrap_or_else(PoisonError::into_inner)
 }

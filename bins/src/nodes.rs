@@ -1,4 +1,4 @@
-//! Starts nodes from their configuration: the three programs, and the whole cluster of `run`.
+//! Starts nodes from their configuration: the three roles, and the whole cluster of `run`.
 //!
 //! What stops a node from starting is exit 104, with nothing lost; what ends a running one is exit
 //! 70.

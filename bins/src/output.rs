@@ -3,14 +3,30 @@
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
 
+use hyperscale_runtime::summary::{COLUMNS, folded};
 use serde::Serialize;
 
 use crate::failure::Failure;
 
 /// Whether outcomes may be colored.
 pub(crate) fn color(no_color: bool) -> bool {
-    let asked_not = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    !no_color && !asked_not && io::stdout().is_terminal()
+    let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+    let is_forced = set("CLICOLOR_FORCE").is_some_and(|value| value != "0");
+    let is_plain = set("CLICOLOR").is_some_and(|value| value == "0")
+        || set("TERM").is_some_and(|name| name == "dumb");
+    let is_refused = no_color || set("NO_COLOR").is_some();
+    !is_refused && (is_forced || !is_plain && io::stdout().is_terminal())
+}
+
+/// How wide the terminal is; above 0.
+pub(crate) fn columns() -> usize {
+    let size = ratatui::crossterm::terminal::window_size().ok();
+    size.map(|size| size.columns.into()).filter(|columns| *columns > 0).unwrap_or(COLUMNS)
+}
+
+/// A text folded to the width of the terminal. In a pipe lines stay whole, for `grep`.
+pub(crate) fn for_terminal(text: String) -> String {
+    if io::stdout().is_terminal() { folded(&text, columns()) } else { text }
 }
 
 /// One line of the result; flushed, so that a pipe sees it at once.

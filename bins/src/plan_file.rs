@@ -2,12 +2,11 @@
 
 use std::fmt;
 use std::path::Path;
-use std::time::Duration;
 
+use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use hyperscale_core::plan::Plan;
-use hyperscale_runtime::plan_text::{self, Attached, Opened};
+use hyperscale_runtime::plan_text::{self, Attached, Given, Opened, TextError};
 
-use crate::args::Said;
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
@@ -35,15 +34,22 @@ impl PlanFile {
     ///
     /// # Errors
     /// Exit 104 with the first thing that is wrong and where.
-    pub(crate) fn read(path: &Path, said: &Said) -> Result<Self, Failure> {
-        let opened = plan_text::open(path, &said.into()).map_err(|error| {
-            let url = path.to_str().filter(|path| path.contains("://"));
-            let hint = url.map_or(String::new(), |url| {
-                format!("; one URL is loaded with `hyperscale bench {url}`")
-            });
-            let script = path.extension().is_some_and(|of| of == "js" || of == "ts");
-            let script = if script { "; a plan is no script: see bins/examples/k6.md" } else { "" };
-            Failure::new(Exit::Invalid, format!("{error}{hint}{script}"))
+    pub(crate) fn read(path: &Path, given: &Given) -> Result<Self, Failure> {
+        let opened = plan_text::open(path, given).map_err(|error| {
+            let hint = match path.to_str().unwrap_or_default() {
+                url if url.contains("://") => {
+                    Some(format!("one URL is loaded with `hyperscale bench {url}`"))
+                }
+                name if name.ends_with(".js") || name.ends_with(".ts") => {
+                    Some("a plan is no script: see bins/examples/k6.md".to_owned())
+                }
+                name if name != "-" && !path.exists() => {
+                    Some(format!("`hyperscale new {name}` writes one"))
+                }
+                _ => None,
+            };
+            let error = TextError { hint: hint.or(error.hint), ..error };
+            Failure::new(Exit::Invalid, annotated(&error).unwrap_or_else(|| error.to_string()))
         });
         Self::of(opened?)
     }
@@ -63,12 +69,6 @@ impl PlanFile {
         Ok(Self { plan, text, files })
     }
 
-    /// Planned durations in the order of the plan.
-    pub(crate) fn durations(&self) -> Vec<Duration> {
-        let workflows = self.plan.workflows.iter();
-        workflows.map(|workflow| workflow.executor.planned_duration()).collect()
-    }
-
     /// One line about it.
     pub(crate) fn describe(&self) -> String {
         let names: Vec<&str> =
@@ -85,4 +85,20 @@ impl PlanFile {
         let cap = cap.unwrap_or_default();
         format!("plan {}: {} against {targets}{cap}", self.plan.name, names.join(", "))
     }
+}
+
+/// The reason, the line with a caret, and the fix, if the error has a place.
+fn annotated(error: &TextError) -> Option<String> {
+    let (at, line) = (error.position?, error.quote.as_deref()?);
+    let column = line.char_indices().nth(at.column.saturating_sub(1) as usize);
+    let from = column.map_or(line.len(), |(from, _)| from);
+    let word = line[from..].split([' ', ',']).next()?.trim_end_matches([':', '}', ']']);
+    let caret = AnnotationKind::Primary.span(from..from + word.len());
+    let quote = Snippet::source(line).path(&error.source).line_start(at.line as usize);
+    let told = Level::ERROR
+        .no_name()
+        .primary_title(&error.message)
+        .element(quote.annotation(caret))
+        .elements(error.hint.iter().map(|hint| Level::HELP.message(hint)));
+    Some(Renderer::plain().term_width(output::columns()).render(&[told]))
 }

@@ -11,7 +11,7 @@ use crate::ids::{DiskId, FileHash, JobId, LogIndex, NodeId, Term, WorkflowIx};
 use crate::limits::TENANT_BYTES_MAX;
 use crate::membership::Standing as MemberStanding;
 use crate::plan::{Family, Plan, StoredFile};
-use crate::report::{JobResult, JobStatus, Times, WorkflowView};
+use crate::report::{JobResult, JobStatus, ThresholdOutcome, Times, WorkflowView};
 use crate::stats::{Errors, Lived};
 use crate::wire::WorkerRoom;
 
@@ -212,8 +212,12 @@ pub struct JobView {
     pub reason: String,
     /// Workflow names in the order of the plan.
     pub workflow_names: Vec<String>,
-    /// Of each of them, whose numbers those of its steps are.
-    pub families: Vec<Vec<Family>>,
+    /// Of each of them, the names of its steps and whose numbers they have.
+    pub steps: Vec<Vec<(String, Family)>>,
+    /// How they stand by the newest live view, which decides nothing; at the end, how they came out.
+    pub thresholds: Vec<ThresholdOutcome>,
+    /// When its load is expected to be over, in job time.
+    pub ends: Duration,
     /// The newest live view.
     pub workflows: Vec<WorkflowView>,
     /// Its place among the jobs that wait, from 1.
@@ -239,6 +243,8 @@ pub struct WindowView {
     pub of: u32,
     /// Shards that were late, whose earlier measurements are in it too.
     pub late: u32,
+    /// VUs at work as it was closed; of one that was added up, the most.
+    pub vus: u32,
     /// How long load ran in it.
     pub lived: Duration,
     /// Iterations that ended.

@@ -387,6 +387,10 @@ pub enum PartOutcome {
 pub struct WorkflowNames {
     /// The workflow.
     pub name: String,
+    /// What its executor asked for, in words.
+    pub load: String,
+    /// Where its paths led.
+    pub target: String,
     /// Its request steps, in the order of `Totals::steps`.
     pub steps: BoundedVec<String, { limits::STEPS_MAX }>,
     /// Whose numbers those of each are.

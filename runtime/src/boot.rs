@@ -1,7 +1,7 @@
 //! What a process draws from the system once at its start.
 
 use hyperscale_core::ids::{Boot, BootId, DiskId};
-use rustix::rand::{GetRandomFlags, getrandom};
+use ring::rand::{SecureRandom as _, SystemRandom};
 
 /// A new life without a disk: its id and the entropy of all its random streams.
 ///
@@ -17,8 +17,7 @@ pub fn draw() -> Boot {
 /// As [`draw`].
 pub fn entropy() -> u64 {
     let mut bytes = [0; 8];
-    let filled = getrandom(&mut bytes[..], GetRandomFlags::empty());
-    assert_eq!(filled, Ok(bytes.len()), "the kernel gives entropy");
+    SystemRandom::new().fill(&mut bytes).expect("the kernel gives entropy");
     u64::from_le_bytes(bytes)
 }
 

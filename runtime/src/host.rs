@@ -43,6 +43,12 @@ impl Default for Host {
     }
 }
 
+/// Whether standard input is a terminal whose keys are for this process. One in the background, or
+/// under `timeout`, is stopped by the system when it asks for them.
+pub fn has_keyboard() -> bool {
+    rustix::termios::tcgetpgrp(std::io::stdin()) == Ok(rustix::process::getpgrp())
+}
+
 impl Host {
     /// The machine below `root`, as a process sees it that may run on so many cores.
     pub fn at(root: &Path, affinity: usize) -> Self {

@@ -42,7 +42,7 @@ start() {
   local node
   for node in "${nodes[@]}"; do
     if ! process "$node" >/dev/null; then
-      "$bin/hyperscale-${node%?}" --config "$files/$node.toml" \
+      "$bin/hyperscale" "${node%?}" --config "$files/$node.toml" \
         >>"$state/$node.log" 2>&1 </dev/null &
       echo $! >"$state/$node.pid"
     fi

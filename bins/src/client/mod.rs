@@ -37,7 +37,7 @@ const EVENT_BYTES_MAX: usize = 16 << 20;
 const REDIRECTS_MAX: usize = 4;
 
 /// A client of one or more gates of a cluster.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Client {
     http: reqwest::Client,
     /// Whose answers come when all is sent.

@@ -2,18 +2,22 @@
 
 pub(crate) mod bench;
 mod cluster;
+mod doctor;
 mod explain;
 mod forecast;
+mod kept;
 pub(crate) mod remote;
 mod run;
+mod scaffold;
 mod windows;
 
-use crate::args::{About, Command};
+use crate::args::{About, Command, SummaryMode};
+use crate::closing::Closing;
 use crate::exit::Exit;
 use crate::failure::Failure;
-use crate::output;
+use crate::live::Live;
 use crate::plan_file::PlanFile;
-use crate::progress::LiveLine;
+use crate::{daemon, nodes, output};
 
 /// Does what the command line asks for.
 pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Failure> {
@@ -23,36 +27,29 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
             output::text(&bench::plan(args)?)?;
             Ok(Exit::Ok)
         }
-        Command::Bench(args) => {
-            let file = bench::plan_file(args)?;
-            // How long a number of requests takes is not known.
-            let known = args.duration.is_some() || args.rate.is_some();
-            let planned = if known { file.durations() } else { Vec::new() };
-            run::run(file, &args.local, LiveLine::new(args.quiet, planned), color).await
-        }
+        Command::Bench(args) => run::bench(args, color).await,
+        Command::Ping(args) => run::ping(args).await,
+        Command::New { plan } => scaffold::new(plan),
         Command::Run(args) if args.dry_run => {
-            forecast::print(&PlanFile::read(&args.plan, &args.said)?)
+            forecast::print(&PlanFile::read(&args.plan, &(&args.said).into())?)
         }
-        Command::Run(args) => {
-            let file = PlanFile::read(&args.plan, &args.said)?;
-            let known = hyperscale_runtime::load::check_secrets(&file.plan);
-            known.map_err(|message| Failure::new(Exit::Invalid, message))?;
-            let progress = LiveLine::new(args.quiet, file.durations());
-            run::run(file, &args.local, progress, color).await
-        }
+        Command::Run(args) => run::plan(args, color).await,
         Command::Validate { plan, said } => {
-            let file = PlanFile::read(plan, said)?;
+            let file = PlanFile::read(plan, &said.into())?;
             let name = hyperscale_runtime::plan_text::name_of(plan);
             output::line(format_args!("{name}: ok, {}", file.describe()))?;
             Ok(Exit::Ok)
         }
+        Command::Compare(args) => kept::compare(args, color).await,
+        Command::Report(args) => kept::report(args).await,
+        Command::Doctor => doctor::print(color),
         Command::Submit(args) => remote::submit(args, color).await,
         Command::Status { job, json, remote } => {
             remote::status(remote, job.as_deref(), *json).await
         }
-        Command::Watch { job, json: true, remote, .. } => remote::watch_json(remote, job).await,
-        Command::Watch { job, quiet, remote, .. } => {
-            remote::watch(remote, job, *quiet, color).await
+        Command::Watch { job, quiet, json, remote, shown } => {
+            let live = (!json).then(|| Live::new(shown.extent(*quiet), color));
+            remote::watch(remote::client(remote)?, job, live, Closing::prepare(shown, color)?).await
         }
         Command::Cancel { job, workflow, remote } => {
             remote::cancel(remote, job, workflow.as_deref()).await
@@ -60,12 +57,21 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
         Command::Scale { job, workflow, vus, remote } => {
             remote::scale(remote, job, workflow.as_deref(), *vus).await
         }
-        Command::Result { job, json, remote } => remote::result(remote, job, *json, color).await,
+        Command::Result { job, json, remote, shown } => {
+            let mode = if *json { SummaryMode::Json } else { shown.summary };
+            remote::result(remote, job, Closing::prepare(shown, color)?.printing(mode)).await
+        }
         Command::Stats(args) => windows::stats(args).await,
         Command::Explain(args) | Command::Job { about: About::Explain(args) } => {
             explain::explain(&args.remote, &args.job, args.json).await
         }
         Command::Cluster { action: Some(action), .. } => cluster::perform(action),
         Command::Cluster { action: None, json, remote } => remote::cluster(remote, *json).await,
+        Command::Gate(args) => daemon::serve(args, nodes::run_gate).await,
+        Command::Manager(args) => daemon::serve(args, nodes::run_manager).await,
+        Command::Worker(args) => daemon::serve(args, nodes::run_worker).await,
+        Command::Schema => output::json(&hyperscale_core::plan::raw::schema()).map(|()| Exit::Ok),
+        Command::Completions { shell } => scaffold::completions(*shell),
+        Command::Man { folder } => scaffold::manual(folder),
     }
 }

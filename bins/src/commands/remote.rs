@@ -1,25 +1,41 @@
 //! The commands that talk to a cluster.
 
+use std::pin::pin;
+use std::time::Duration;
+
+use futures_util::stream::{self, FuturesUnordered, StreamExt as _};
 use hyperscale_runtime::api::view;
 use hyperscale_runtime::boot;
 use hyperscale_runtime::summary::{Summary, Threshold, Workflow};
 use serde_json::json;
+use tokio::sync::mpsc;
 
-use crate::args::{Remote, Submit};
+use crate::args::{Remote, Submit, SummaryMode};
 use crate::client::Client;
+use crate::closing::Closing;
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::interrupt::Interrupt;
+use crate::live::{Asked, Extent, Live};
 use crate::output;
 use crate::plan_file::PlanFile;
-use crate::progress::LiveLine;
 
-fn client(remote: &Remote) -> Result<Client, Failure> {
+/// How often the live view asks how datacenters are.
+const CLUSTER_EVERY: Duration = Duration::from_secs(2);
+/// How long a summary waits for windows.
+const WINDOWS_WITHIN: Duration = Duration::from_secs(5);
+
+pub(super) fn client(remote: &Remote) -> Result<Client, Failure> {
     Client::new(&remote.gate, remote.patience())
 }
 
 pub(crate) async fn submit(args: &Submit, color: bool) -> Result<Exit, Failure> {
-    let file = PlanFile::read(&args.plan, &args.said)?;
+    if args.shown.names_files() && !args.watch {
+        let message = "there is a summary only once the job has ended: add `--watch`";
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    let file = PlanFile::read(&args.plan, &(&args.said).into())?;
+    let closing = Closing::prepare(&args.shown, color)?;
     let mut client = client(&args.remote)?;
     let key = args
         .key
@@ -30,39 +46,35 @@ pub(crate) async fn submit(args: &Submit, color: bool) -> Result<Exit, Failure> 
     }
     let submitted = client.submit(&file, &key).await?;
     let view::Submitted { id, existing } = submitted;
-    if args.json {
-        let told = json!({ "job": id, "key": key, "existing": existing });
-        if args.watch {
-            output::line(told)?;
-            return follow_json(&mut client, &id).await;
-        }
-        output::json(&told)?;
-        return Ok(Exit::Ok);
+    let told = json!({ "job": id, "key": key, "existing": existing });
+    match (args.json, args.watch) {
+        (true, true) => output::line(told)?,
+        (true, false) => output::json(&told)?,
+        (false, _) => output::line(if existing { format!("{id} (existing)") } else { id.clone() })?,
     }
-    output::line(if existing { format!("{id} (existing)") } else { id.clone() })?;
     if !args.watch {
         return Ok(Exit::Ok);
     }
-    let progress = LiveLine::new(args.quiet, file.durations());
-    follow(&mut client, &id, progress, color).await
+    let live = (!args.json).then(|| Live::new(args.shown.extent(args.quiet), color));
+    watch(client, &id, live, closing).await
 }
 
+/// Follows a job to its end; without a live view, as lines of JSON.
 pub(crate) async fn watch(
-    remote: &Remote,
+    mut client: Client,
     job: &str,
-    quiet: bool,
-    color: bool,
+    live: Option<Live>,
+    closing: Closing,
 ) -> Result<Exit, Failure> {
-    let progress = LiveLine::new(quiet, Vec::new());
-    follow(&mut client(remote)?, job, progress, color).await
+    let Some(mut live) = live else { return follow_json(&mut client, job, closing).await };
+    let followed = follow(&mut client, job, &mut live).await;
+    live.step_back();
+    followed?;
+    let summary = summary(&mut client, job).await?;
+    closing.close(&summary, Exit::of(&summary, false))
 }
 
-/// Prints every update of a job to its end.
-pub(crate) async fn watch_json(remote: &Remote, job: &str) -> Result<Exit, Failure> {
-    follow_json(&mut client(remote)?, job).await
-}
-
-async fn follow_json(client: &mut Client, job: &str) -> Result<Exit, Failure> {
+async fn follow_json(client: &mut Client, job: &str, closing: Closing) -> Result<Exit, Failure> {
     let mut written = Ok(());
     let followed = client.follow(job, |seq, view| {
         if written.is_ok() {
@@ -71,47 +83,56 @@ async fn follow_json(client: &mut Client, job: &str) -> Result<Exit, Failure> {
     });
     followed.await?;
     written?;
-    let summary = client.result(job).await?;
+    let summary = summary(client, job).await?;
     output::line(json!({ "result": summary }))?;
-    Ok(Exit::of(&summary, false))
+    closing.printing(SummaryMode::Disabled).close(&summary, Exit::of(&summary, false))
 }
 
 /// Follows to the end; a signal ends the following, not the job.
-async fn follow(
-    client: &mut Client,
-    job: &str,
-    mut progress: LiveLine,
-    color: bool,
-) -> Result<Exit, Failure> {
+async fn follow(client: &mut Client, job: &str, live: &mut Live) -> Result<(), Failure> {
     let interrupt = Interrupt::listen(1)?;
-    let followed = tokio::select! {
-        followed = client.follow(job, |_, view| progress.on_update(view)) => Some(followed),
-        () = interrupt.asked() => None,
-    };
-    progress.finish();
-    let Some(followed) = followed else {
-        let message = format!("interrupted; {job} goes on, `hyperscale cancel {job}` ends it");
-        return Err(Failure::new(Exit::Interrupted, message));
-    };
-    followed?;
-    let summary = client.result(job).await?;
-    output::text(&summary.text(color))?;
-    Ok(Exit::of(&summary, false))
+    let (tell, mut updates) = mpsc::unbounded_channel();
+    let other = client.clone();
+    let mut followed = pin!(client.follow(job, |_, view| drop(tell.send(view.clone()))));
+    let mut looks =
+        pin!(stream::unfold((other.clone(), Duration::ZERO), async |(mut client, wait)| {
+            tokio::time::sleep(wait).await;
+            Some((client.cluster().await, (client, CLUSTER_EVERY)))
+        }));
+    // Apart from the loop: while no gate answers, keys still have to.
+    let mut cancels = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            followed = &mut followed => return followed,
+            Some(view) = updates.recv() => live.on_update(view),
+            Some(cluster) = looks.next(), if live.extent() == Extent::Screen => {
+                cluster.into_iter().for_each(|cluster| live.on_cluster(cluster.datacenters));
+            }
+            asked = live.asked() => match asked {
+                Asked::Quit => break,
+                Asked::Cancel => cancels.push(async { other.clone().cancel(job, false).await }),
+            },
+            Some(cancelled) = cancels.next() => if let Err(failure) = cancelled {
+                live.step_back();
+                output::note(&format!("{job} was not cancelled: {failure}"));
+            },
+            () = interrupt.asked() => break,
+        }
+    }
+    let message = format!("interrupted; {job} goes on, `hyperscale cancel {job}` ends it");
+    Err(Failure::new(Exit::Interrupted, message))
 }
 
-pub(crate) async fn result(
-    remote: &Remote,
-    job: &str,
-    json: bool,
-    color: bool,
-) -> Result<Exit, Failure> {
-    let summary = client(remote)?.result(job).await?;
-    if json {
-        output::json(&summary)?;
-    } else {
-        output::text(&summary.text(color))?;
-    }
-    Ok(Exit::of(&summary, false))
+pub(crate) async fn result(remote: &Remote, job: &str, closing: Closing) -> Result<Exit, Failure> {
+    let summary = summary(&mut client(remote)?, job).await?;
+    closing.close(&summary, Exit::of(&summary, false))
+}
+
+/// The summary of a job that has ended, with its windows unless they are lost or slow to come.
+pub(super) async fn summary(client: &mut Client, job: &str) -> Result<Summary, Failure> {
+    let summary = client.result(job).await?;
+    let stats = tokio::time::timeout(WINDOWS_WITHIN, client.stats(job, "1s")).await;
+    Ok(summary.with_windows(stats.ok().and_then(Result::ok)))
 }
 
 pub(crate) async fn cancel(

@@ -1,4 +1,4 @@
-//! `run`: a whole cluster in this process, one job, its progress and its summary.
+//! `run`, `bench` and `ping`: a whole cluster in this process, one job, its progress and summary.
 //!
 //! The first signal cancels the job, the second also what is `when: always`, and the partial
 //! summary is still printed; the third ends the process at once.
@@ -8,42 +8,88 @@ use std::time::{Duration, Instant, SystemTime};
 
 use hyperscale_core::api::{Command, Refusal, Reply};
 use hyperscale_core::ids::JobId;
+use hyperscale_core::plan::raw::Changes;
 use hyperscale_core::plan::{Draws, Workflow};
 use hyperscale_runtime::api::{self, view};
 use hyperscale_runtime::boot;
 use hyperscale_runtime::calls::{CallError, Gate};
-use hyperscale_runtime::summary::Summary;
+use hyperscale_runtime::plan_text::Given;
+use hyperscale_runtime::summary::{COLUMNS, Summary, Tone, folded};
 use tokio::net::TcpListener;
 use tokio::sync::{broadcast, oneshot};
 
 use crate::args;
-use crate::commands::forecast;
+use crate::closing::Closing;
+use crate::commands::{doctor, forecast};
 use crate::exit::Exit;
-use crate::export::Export;
 use crate::failure::Failure;
 use crate::interrupt::Interrupt;
+use crate::live::{Extent, Live};
 use crate::nodes::Local;
 use crate::output;
 use crate::plan_file::PlanFile;
-use crate::progress::LiveLine;
 
 /// How long the gate may take until it can commit.
 const READY_WITHIN: Duration = Duration::from_secs(10);
 /// How often the job is looked at although no update came.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
-/// Runs a plan to its end and prints its summary.
-pub(crate) async fn run(
+/// `run PLAN`.
+pub(super) async fn plan(args: &args::Run, color: bool) -> Result<Exit, Failure> {
+    let mut given = Given::from(&args.said);
+    if args.once {
+        let said = given.changes;
+        given.changes = Changes { iterations: Some(1), no_thresholds: true, at_once: true, ..said };
+    }
+    let file = PlanFile::read(&args.plan, &given)?;
+    let known = hyperscale_runtime::load::check_secrets(&file.plan);
+    known.map_err(|message| Failure::new(Exit::Invalid, message))?;
+    let mut closing = Closing::prepare(&args.shown, color)?;
+    let mut extent = args.shown.extent(args.quiet || args.once);
+    if args.once || args.http_debug.is_some() {
+        extent = extent.min(Extent::Lines);
+    } else {
+        closing = closing.advising("Requests that fail, with their answers: --http-debug=failed");
+    }
+    let (summary, exit) = run(file, &args.local, Live::new(extent, color)).await?;
+    closing.close(&summary, if args.once { strictly(&summary, exit) } else { exit })
+}
+
+/// `bench URL`.
+pub(super) async fn bench(args: &args::Bench, color: bool) -> Result<Exit, Failure> {
+    let file = super::bench::plan_file(args)?;
+    let closing = Closing::prepare(&args.shown, color)?;
+    let live = Live::new(args.shown.extent(args.quiet), color);
+    let (summary, exit) = run(file, &args.local, live).await?;
+    closing.advising("One request with its answer: hyperscale ping URL").close(&summary, exit)
+}
+
+/// `ping URL`: by the same engine as load, so that it fails where load would.
+pub(super) async fn ping(args: &args::Request) -> Result<Exit, Failure> {
+    let local = args::Local { cores: Some(1), ..args::Local::default() };
+    let live = Live::new(Extent::Quiet, false);
+    let (summary, exit) = run(super::bench::ping_file(args)?, &local, live).await?;
+    if summary.results.errors.is_empty() && !summary.reason.is_empty() {
+        return Err(Failure::other(summary.reason));
+    }
+    Ok(strictly(&summary, exit))
+}
+
+/// Whoever tries a single iteration has no thresholds, and means that all of it must be good.
+fn strictly(summary: &Summary, exit: Exit) -> Exit {
+    if exit == Exit::Ok && summary.headline().0 != Tone::Good { Exit::Other } else { exit }
+}
+
+/// Runs a plan to its end.
+async fn run(
     file: PlanFile,
     local: &args::Local,
-    progress: LiveLine,
-    color: bool,
-) -> Result<Exit, Failure> {
+    progress: Live,
+) -> Result<(Summary, Exit), Failure> {
     forecast::fits(&file.plan)?;
-    let export = local.summary_export.as_deref().map(Export::open).transpose()?;
-    if !progress.is_quiet() {
-        let version = env!("CARGO_PKG_VERSION");
-        output::line(format_args!("hyperscale {version}, {}", file.describe()))?;
+    if progress.extent() > Extent::Quiet {
+        let banner = format!("hyperscale {}, {}", env!("CARGO_PKG_VERSION"), file.describe());
+        output::note(folded(&banner, COLUMNS).trim_end());
     }
     let interrupt = Interrupt::listen(2)?;
     let mut cluster = Local::start(local, &file.files)?;
@@ -54,18 +100,12 @@ pub(crate) async fn run(
         failed = cluster.failed() => Err(failed),
         outcome = running.job(file) => outcome,
     };
-    running.progress.finish();
-    drop(cluster);
-    let summary = outcome?;
+    running.progress.step_back();
+    let mut summary = outcome?;
+    summary.metadata.machine = Some(doctor::machine());
+    let stats = api::stats::of(cluster.gate(), &summary.config.job).await;
     let exit = Exit::of(&summary, running.cancels > 0);
-    let printed = output::text(&summary.text(color));
-    let exported = export.map_or(Ok(()), |export| export.write(&summary));
-    match printed.and(exported) {
-        Ok(()) => Ok(exit),
-        // What the job ended with says more than that its summary was lost.
-        Err(failure) if exit != Exit::Ok => Err(Failure { exit, ..failure }),
-        Err(failure) => Err(failure),
-    }
+    Ok((summary.with_windows(stats), exit))
 }
 
 /// Where a plan wants to be controlled from outside, if nothing else is said.
@@ -112,7 +152,7 @@ async fn open(
 struct Running {
     gate: Gate,
     interrupt: Interrupt,
-    progress: LiveLine,
+    progress: Live,
     /// Signals that came and whose cancels are committed.
     cancels: u32,
     /// What follows the job's id in the command that changes a number of VUs.
@@ -149,7 +189,7 @@ impl Running {
             tokio::select! {
                 update = live.recv() => match update {
                     Ok((of, update)) if of == job => {
-                        self.progress.on_update(&view::Job::from(&*update.view));
+                        self.progress.on_update(view::Job::from(&*update.view));
                         if update.view.status.is_terminal() {
                             return Ok(());
                         }
@@ -162,6 +202,8 @@ impl Running {
                         return Ok(());
                     }
                 }
+                // The job ends with this process, so to quit is to cancel.
+                _ = self.progress.asked() => interrupt.on_key(),
                 () = interrupt.asked_times(self.cancels + 1) => self.cancel(job).await?,
             }
         }
@@ -177,9 +219,10 @@ impl Running {
     /// A job that has just ended needs no cancel, and is then not interrupted.
     async fn cancel(&mut self, job: JobId) -> Result<(), Failure> {
         let (note, command) = match self.cancels {
-            0 => ("cancelling, press again to stop what cleans up", Command::Cancel(job)),
+            0 => ("cancelling, press ctrl-C to stop what cleans up", Command::Cancel(job)),
             _ => ("stopping, press again to leave at once", Command::CancelEverything(job)),
         };
+        self.progress.step_back();
         output::note(&format!("interrupted: {note}"));
         match self.gate.ask(command).await {
             Ok(Reply::Refused(Refusal::AlreadyEnded(_))) => Ok(()),

@@ -79,6 +79,7 @@ mod tests {
             complete: true,
             shards: 3,
             of: 3,
+            vus: 8,
             requests: 1_000,
             rate: 200.0,
             failed: 1,

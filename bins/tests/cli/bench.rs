@@ -109,3 +109,34 @@ fn a_flag_of_another_program_is_answered_with_ours() {
     assert!(answer(&["-t4", "-c100", "-d30s", "h"]).contains("threads (wrk) are `--cores`"));
     assert!(answer(&["-c100", "-d30s", "h"]).contains("write `-z 30s` for how long"));
 }
+
+#[test]
+fn addresses_are_drawn_from_a_pattern_or_from_a_file() {
+    let [one, other] = [(); 2].map(|()| Server::start(|_| (200, String::new(), String::new())));
+    let asked = |server: &Server| {
+        let paths = server.requests().into_iter().map(|request| request.path);
+        Vec::from_iter(paths.collect::<std::collections::BTreeSet<_>>())
+    };
+    let pattern = format!(r"{}/(a|b/c)\?n=[12]{{1}}.x", one.address);
+    let flags = ["bench", "-c4", "-A", "a/b", "-a", "ann:pw", "--rand-regex-url", &pattern];
+    let output = hyperscale(&flags).output().unwrap();
+    let all = ["/a?n=1.x", "/a?n=2.x", "/b/c?n=1.x", "/b/c?n=2.x"];
+    assert_eq!(asked(&one), all, "{}", text(&output.stderr));
+    let first = &one.requests()[0];
+    assert_eq!((first.header("accept"), first.header("authorization")), ("a/b", "Basic YW5uOnB3"));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let list = format!("http://{}/z\r\n\r\n{}/y?q=%20\r\n", one.address, other.address);
+    std::fs::write(&file, list).unwrap();
+    let output = hyperscale(&["bench", "--urls-from-file"]).arg(file.path()).output().unwrap();
+    assert_eq!(asked(&other), ["/y?q=%20"], "{}", text(&output.stderr));
+    assert_eq!((asked(&one).len(), one.requests().len() + other.requests().len()), (5, 400));
+}
+
+#[test]
+fn a_ping_is_one_request_and_fails_with_it() {
+    let server = Server::start(|_| (503, "X-Why: tired\r\n".to_owned(), "later".to_owned()));
+    let output = hyperscale(&["ping", &server.address]).output().unwrap();
+    let said = text(&output.stdout);
+    assert!(said.contains("X-Why: tired") && said.contains("later\n\nconnecting "), "{said}");
+    assert_eq!((output.status.code(), server.requests().len()), (Some(1), 1));
+}

@@ -4,14 +4,17 @@
 mod aborts;
 mod bench;
 mod controlled;
+mod examples;
 mod files;
 mod flows;
 mod forecast;
 mod hosts;
 mod https;
+mod mistakes;
 mod network;
 mod output;
 mod recordings;
+mod reports;
 mod server;
 mod sessions;
 mod signals;
@@ -21,10 +24,14 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-/// `hyperscale` with these arguments, not started.
+/// `hyperscale` with these arguments, not started; its summaries have every metric.
 fn hyperscale(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hyperscale"));
-    command.args(args).env_remove("RUST_LOG").stdin(Stdio::null());
+    command
+        .args(args)
+        .env_remove("RUST_LOG")
+        .env("HYPERSCALE_SUMMARY", "full")
+        .stdin(Stdio::null());
     command
 }
 

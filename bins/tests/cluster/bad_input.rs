@@ -61,8 +61,8 @@ fn a_port_in_use_and_a_truncated_journal_are_refused() {
     };
     let port = taken.local_addr().unwrap().port();
     fs::write(&config, text(port)).unwrap();
-    let manager = env!("CARGO_BIN_EXE_hyperscale-manager");
-    let (code, message) = run(manager, &["--config", config.to_str().unwrap()]);
+    let manager = env!("CARGO_BIN_EXE_hyperscale");
+    let (code, message) = run(manager, &["manager", "--config", config.to_str().unwrap()]);
     assert_eq!(code, 104, "{message}");
     assert!(message.contains(&port.to_string()), "{message}");
 
@@ -74,7 +74,7 @@ fn a_port_in_use_and_a_truncated_journal_are_refused() {
         .expect("a journal was begun");
     let bytes = fs::read(&journal).unwrap();
     fs::write(&journal, [&bytes[..10], &[0xff; 30][..]].concat()).unwrap();
-    let (code, message) = run(manager, &["--config", config.to_str().unwrap()]);
+    let (code, message) = run(manager, &["manager", "--config", config.to_str().unwrap()]);
     assert_eq!(code, 104, "{message}");
     assert!(message.contains("journal"), "{message}");
 }
@@ -90,7 +90,7 @@ fn a_node_with_peers_and_no_state_says_how_it_is_formed() {
     );
     fs::write(&config, text).unwrap();
     let path = config.to_str().unwrap();
-    let (code, message) = run(env!("CARGO_BIN_EXE_hyperscale-manager"), &["--config", path]);
+    let (code, message) = run(env!("CARGO_BIN_EXE_hyperscale"), &["manager", "--config", path]);
     assert_eq!(code, 104, "{message}");
     for how in ["init", "join", "replace --disk OLD"] {
         let command = format!("hyperscale cluster {how} --config {path}");

@@ -25,9 +25,6 @@ use crate::harness::{free_port_of, until};
 use crate::network::Network;
 use crate::target::Target;
 
-const GATE: &str = env!("CARGO_BIN_EXE_hyperscale-gate");
-const MANAGER: &str = env!("CARGO_BIN_EXE_hyperscale-manager");
-const WORKER: &str = env!("CARGO_BIN_EXE_hyperscale-worker");
 const CLI: &str = env!("CARGO_BIN_EXE_hyperscale");
 
 /// Lines of output as they came.
@@ -134,7 +131,7 @@ impl Real {
         let gates: Vec<String> = gates.into_iter().map(|gate| self.url(gate)).collect();
         let mut command = self.network.client_command(CLI);
         command.args(args).env("HYPERSCALE_GATE", gates.join(",")).stdin(Stdio::null());
-        command.output().unwrap()
+        command.env("HYPERSCALE_SUMMARY", "full").output().unwrap()
     }
 
     /// Starts the command line against every gate; its lines come with the time since the start.
@@ -308,14 +305,14 @@ impl Cluster for Real {
     }
 
     fn start(&mut self, node: Node) {
-        let binary = match node {
-            Node::Gate(_) => GATE,
-            Node::Manager(..) => MANAGER,
-            Node::Worker(..) => WORKER,
+        let role = match node {
+            Node::Gate(_) => "gate",
+            Node::Manager(..) => "manager",
+            Node::Worker(..) => "worker",
         };
         let log = File::options().create(true).append(true).open(self.file(node, "log")).unwrap();
-        let mut command = self.network.command(node, binary);
-        command.arg("--config").arg(self.file(node, "toml")).stdin(Stdio::null());
+        let mut command = self.network.command(node, CLI);
+        command.args([role, "--config"]).arg(self.file(node, "toml")).stdin(Stdio::null());
         command.stdout(log.try_clone().unwrap()).stderr(log);
         self.kill(node);
         self.processes.insert(node, command.spawn().unwrap());

@@ -38,6 +38,7 @@ const CORE_DIRECT: &[&str] = &[
     "hdrhistogram",
     "rand_chacha",
     "rust_decimal",
+    "schemars",
     "serde",
     "serde_json",
     "slab",

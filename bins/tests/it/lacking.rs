@@ -33,7 +33,7 @@ fn limited(files: u32, workflow: &str) -> String {
         target()
     );
     fs::write(&plan, text).unwrap();
-    let script = format!("ulimit -n {files}; exec \"$0\" run -q --cores 1 \"$1\"");
+    let script = format!("ulimit -n {files}; exec \"$0\" run -q --summary full --cores 1 \"$1\"");
     let mut shell = Command::new("sh");
     shell.args(["-c", &script, env!("CARGO_BIN_EXE_hyperscale")]).arg(&plan);
     let output = shell.stdin(Stdio::null()).output().unwrap();

@@ -1,16 +1,19 @@
 //! What is told about a job: its view and its result. Pure.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use super::merge::merged;
 use super::models::{CancelCause, Job};
 use crate::api::{JobSummary, JobView, WindowView};
 use crate::bounded::BoundedVec;
 use crate::ids::{JobId, PartIx, WorkflowIx};
 use crate::limits::{THRESHOLDS_MAX, TOTALS_CELLS_MAX, WORKFLOWS_MAX};
-use crate::plan::threshold::WorkflowTotals;
+use crate::plan::threshold::{JobTotalsView, WorkflowTotals, evaluate};
 use crate::plan::{Plan, PlanTime, UNANSWERED, Workflow, failure, is_unanswered};
 use crate::report::{
     JobResult, PartResult, ThresholdOutcome, WorkflowNames, WorkflowResult, WorkflowStatus,
-    WorkflowView,
+    WorkflowView, clipped,
 };
 use crate::stats::{Lived, fit};
 
@@ -39,42 +42,76 @@ pub(super) fn view(
     live: &[WorkflowView],
     windows: Vec<WindowView>,
 ) -> JobView {
-    let (workflow_names, workflows) = match (&job.result, &job.plan) {
-        (Some(result), _) => (
-            result.names.iter().map(|names| names.name.clone()).collect(),
-            result.result.workflows.iter().map(final_view).collect(),
-        ),
-        (None, Some(plan)) => {
-            (plan.workflows.iter().map(|w| w.name.clone()).collect(), live.to_vec())
-        }
-        (None, None) => (Vec::new(), Vec::new()),
-    };
-    let families = match (&job.result, &job.plan) {
-        (Some(result), _) => result.names.iter().map(|names| names.families.to_vec()).collect(),
-        (None, Some(plan)) => {
-            let families = |of: &Workflow| of.requests().map(|step| step.talk.family()).collect();
-            plan.workflows.iter().map(families).collect()
-        }
-        (None, None) => Vec::new(),
-    };
-    let reason = match (&job.reason, &job.cancel) {
+    if let Some(result) = &job.result {
+        return JobView { reason: reason(job), windows, times: job.times, ..ended(result) };
+    }
+    let plan = job.plan.as_deref();
+    let workflows = || plan.into_iter().flat_map(|plan| &plan.workflows);
+    let steps =
+        |of: &Workflow| of.requests().map(|step| (step.name.clone(), step.talk.family())).collect();
+    let judged = |plan| evaluate(plan, &JobTotalsView::of_views(live));
+    JobView {
+        job: id,
+        name: job.name.clone(),
+        status: job.status,
+        reason: reason(job),
+        workflow_names: workflows().map(|workflow| workflow.name.clone()).collect(),
+        steps: workflows().map(steps).collect(),
+        thresholds: plan.map(judged).unwrap_or_default(),
+        ends: plan.map(|plan| expected_end(plan, live)).unwrap_or_default(),
+        workflows: live.to_vec(),
+        position: None,
+        windows,
+        times: job.times,
+    }
+}
+
+/// A job that has ended as a client sees it.
+pub(super) fn ended(result: &JobResult) -> JobView {
+    let steps =
+        |of: &WorkflowNames| of.steps.iter().cloned().zip(of.families.iter().copied()).collect();
+    JobView {
+        job: result.job,
+        name: result.name.clone(),
+        status: result.status,
+        reason: result.reason.clone(),
+        workflow_names: result.names.iter().map(|names| names.name.clone()).collect(),
+        steps: result.names.iter().map(steps).collect(),
+        thresholds: result.thresholds.to_vec(),
+        ends: result.ran,
+        workflows: result.result.workflows.iter().map(final_view).collect(),
+        position: None,
+        windows: Vec::new(),
+        times: result.times,
+    }
+}
+
+/// What a count ends is expected to go on as fast as it has so far.
+fn expected_end(plan: &Plan, live: &[WorkflowView]) -> Duration {
+    let takes = (0..).map(WorkflowIx::new).zip(&plan.workflows).map(|(ix, workflow)| {
+        let view = live.iter().find(|view| view.workflow == ix);
+        let ran = view.map_or(Duration::ZERO, |view| view.plan_time.elapsed());
+        let by_speed = view.zip(workflow.items_most()).and_then(|(view, items)| {
+            let done = view.totals.iterations.saturating_add(view.totals.warm_up.iterations);
+            u64::from(view.second).saturating_mul(items).checked_div(done).map(Duration::from_secs)
+        });
+        let by_speed = by_speed.map(|takes| takes.min(workflow.executor.planned_duration()));
+        let goes_on = view.is_none_or(|view| !view.status.is_terminal());
+        let expected = workflow.planned_span().or(by_speed).filter(|_| goes_on);
+        (workflow.name.as_str(), expected.unwrap_or_default().max(ran))
+    });
+    let takes: BTreeMap<&str, Duration> = takes.collect();
+    let ends = plan.ends(|of| takes.get(of.name.as_str()).copied().unwrap_or_default());
+    ends.into_iter().max().unwrap_or_default()
+}
+
+fn reason(job: &Job) -> String {
+    match (&job.reason, &job.cancel) {
         (reason, Some(cancel)) if reason.is_empty() => match &cancel.cause {
             CancelCause::Client => String::new(),
             CancelCause::Aborted { reason } | CancelCause::TimedOut { reason } => reason.clone(),
         },
         (reason, _) => reason.clone(),
-    };
-    JobView {
-        job: id,
-        name: job.name.clone(),
-        status: job.status,
-        reason,
-        workflow_names,
-        families,
-        workflows,
-        position: None,
-        windows,
-        times: job.times,
     }
 }
 
@@ -145,6 +182,8 @@ fn names(plan: &Plan) -> BoundedVec<WorkflowNames, WORKFLOWS_MAX> {
         WorkflowNames {
             families: families.try_into().unwrap_or_default(),
             name: workflow.name.clone(),
+            load: clipped(&workflow.executor.to_string()),
+            target: clipped(plan.base_url_of(workflow)),
             steps: steps.try_into().unwrap_or_default(),
             checks: checks.try_into().unwrap_or_default(),
             groups: groups.try_into().unwrap_or_default(),

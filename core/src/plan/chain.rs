@@ -39,7 +39,7 @@ impl Plan {
 
     /// When each workflow ends, in the order of the plan, if it goes on for what `takes` says. One
     /// that takes no time did not start.
-    pub(super) fn ends(&self, takes: impl Fn(&Workflow) -> Duration) -> Vec<Duration> {
+    pub(crate) fn ends(&self, takes: impl Fn(&Workflow) -> Duration) -> Vec<Duration> {
         let mut ends = vec![Duration::ZERO; self.workflows.len()];
         // One round settles at least one more link of every chain.
         for _ in 0..ends.len() {

@@ -53,6 +53,7 @@ functions! {
     Extract "extract" takes 2..=2, "What a regular expression finds in a text, or its group.";
     Matches "matches" takes 2..=2, "Whether a regular expression is found in a text.";
     Round "round" takes 1..=1, "The nearest whole number, halves away from zero.";
+    RandomMatch "random_match" takes 1..=1, "A random text that a regular expression matches.";
 }
 
 impl Function {

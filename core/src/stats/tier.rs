@@ -137,7 +137,7 @@ mod tests {
 
     fn window(from: u32, until: u32, iterations: u64) -> Window {
         let totals = Box::new(Totals { iterations, ..Totals::default() });
-        Window { from, until, shards: 2, of: 2, late: 0, totals }
+        Window { from, until, shards: 2, of: 2, late: 0, vus: 0, totals }
     }
 
     fn sum(series: &Series) -> u64 {

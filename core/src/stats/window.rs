@@ -31,6 +31,8 @@ pub struct Window {
     pub of: u32,
     /// Shards whose gain from before the window is in it.
     pub late: u32,
+    /// VUs at work as it was closed, where somebody knows; of one that was added up, the most.
+    pub vus: u32,
     /// What was measured.
     pub totals: Box<Totals>,
 }
@@ -51,6 +53,7 @@ impl Window {
         self.of = self.of.max(next.of);
         self.shards = self.of - missing;
         self.late = self.late.max(next.late);
+        self.vus = self.vus.max(next.vus);
         self.totals.merge(&next.totals);
     }
 }

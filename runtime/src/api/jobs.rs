@@ -6,6 +6,7 @@ use axum::Json;
 use axum::body::{Body, to_bytes};
 use axum::extract::{Path, Query};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::Html;
 use axum::response::{IntoResponse, Response};
 use hyperscale_core::api::{Command, Reply};
 use hyperscale_core::ids::JobId;
@@ -109,6 +110,17 @@ pub(super) async fn result(api: Api, Path(id): Path<String>) -> Answer<Json<Summ
         Told::Reply(_) => return Err(Box::new(Problem::unexpected())),
     };
     Ok(Json(Summary::of(&result, SystemTime::now())))
+}
+
+pub(super) async fn report(api: Api, Path(id): Path<String>) -> Answer<Html<String>> {
+    let job = job_id(&id)?;
+    let Json(summary) = result(api.clone(), Path(id)).await?;
+    let stats = match api.stats(job, 1).await {
+        // The result outlives them, and is worth a report by itself.
+        Err(problem) if problem.status == StatusCode::GONE => None,
+        stats => Some(stats?),
+    };
+    Ok(Html(crate::report::html(&summary.with_windows(stats), None)))
 }
 
 pub(super) async fn explain(api: Api, Path(id): Path<String>) -> Answer<Json<view::Explanation>> {

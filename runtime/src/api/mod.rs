@@ -91,14 +91,7 @@ pub async fn serve(
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let (stop, stopping) = watch::channel(false);
-    let app = router(Api {
-        gate,
-        client: Tenant::default(),
-        reading: Arc::new(Semaphore::new(READING_MAX)),
-        uploading: Arc::new(Semaphore::new(UPLOADING_MAX)),
-        others: Arc::new(others),
-        stopping: stopping.clone(),
-    });
+    let app = router(Api::new(gate, others, stopping.clone()));
     let app = app.into_make_service_with_connect_info::<SocketAddr>();
     let listener = listener.tap_io(|stream| {
         // Only latency is at stake.
@@ -149,6 +142,7 @@ fn routes() -> Vec<Route> {
         ("/v1/jobs/{id}/workflows/{workflow}/cancel", &["post"], post(jobs::cancel_workflow)),
         ("/v1/jobs/{id}/workflows/{workflow}/scale", &["post"], post(jobs::scale)),
         ("/v1/jobs/{id}/result", &["get"], get(jobs::result)),
+        ("/v1/jobs/{id}/report", &["get"], get(jobs::report)),
         ("/v1/jobs/{id}/stats", &["get"], get(stats::stats)),
         ("/v1/jobs/{id}/explain", &["get"], get(jobs::explain)),
         ("/v1/jobs/{id}/updates", &["get"], get(updates::follow)),
@@ -161,6 +155,17 @@ fn routes() -> Vec<Route> {
 }
 
 impl Api {
+    fn new(gate: Gate, others: Others, stopping: watch::Receiver<bool>) -> Self {
+        Self {
+            gate,
+            client: Tenant::default(),
+            reading: Arc::new(Semaphore::new(READING_MAX)),
+            uploading: Arc::new(Semaphore::new(UPLOADING_MAX)),
+            others: Arc::new(others),
+            stopping,
+        }
+    }
+
     async fn ask(&self, command: Command) -> Answer<Reply> {
         match tokio::time::timeout(ANSWER_WITHIN, self.gate.ask_as(self.client.clone(), command))
             .await

@@ -3,12 +3,14 @@
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use hyperscale_core::api::{self, Command, Reply};
+use hyperscale_core::ids::JobId;
 use serde::{Deserialize, Serialize};
 
 use super::archive::Told;
 use super::jobs::job_id;
 use super::view::job_status;
-use super::{Answer, Api, Problem};
+use super::{Answer, Api, Others, Problem};
+use crate::calls::Gate;
 use crate::summary::rate_of;
 
 /// Plan seconds of a window unless others are asked for.
@@ -51,7 +53,7 @@ pub struct WorkflowStats {
 }
 
 /// What was measured between two whole plan seconds, over all datacenters.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Window {
     /// The plan second at which it begins.
     pub from: u32,
@@ -63,6 +65,9 @@ pub struct Window {
     pub shards: u32,
     /// Shards that ran.
     pub of: u32,
+    /// VUs at work as it ended; of a wide one, the most.
+    #[serde(default)]
+    pub vus: u32,
     /// Requests that ended in it.
     pub requests: u64,
     /// Per second of the time that load ran in it. Less than a millisecond counts as one.
@@ -83,6 +88,13 @@ pub struct Window {
     pub max: Option<f64>,
 }
 
+impl Window {
+    /// How wide it is; at least 1.
+    pub fn seconds(&self) -> f64 {
+        self.until.saturating_sub(self.from).max(1).into()
+    }
+}
+
 impl From<&api::WindowView> for Window {
     fn from(view: &api::WindowView) -> Self {
         let ms = |us: Option<u64>| us.map(|us| us as f64 / 1_000.0);
@@ -92,6 +104,7 @@ impl From<&api::WindowView> for Window {
             complete: view.shards >= view.of && view.late == 0,
             shards: view.shards,
             of: view.of,
+            vus: view.vus,
             requests: view.requests,
             rate: rate_of(view.requests, view.lived),
             failed: view.failed,
@@ -141,11 +154,22 @@ pub(super) async fn stats(
     Query(asked): Query<Asked>,
 ) -> Answer<Json<JobStats>> {
     let job = job_id(&id)?;
-    let width = width(asked.window.as_deref())?;
-    match api.ask_of_job(Command::Stats { job, width }).await? {
-        Told::Reply(Reply::Stats(stats)) => Ok(Json(JobStats::from(&*stats))),
-        Told::Archive(archive) => Ok(Json(JobStats::from(&archive.stats(width)))),
-        Told::Reply(_) => Err(Box::new(Problem::unexpected())),
+    api.stats(job, width(asked.window.as_deref())?).await.map(Json)
+}
+
+/// What a job of a gate in this process measured, as finely as it is kept; `None` if it is not.
+pub async fn of(gate: Gate, job: &str) -> Option<JobStats> {
+    let (_never, stopping) = tokio::sync::watch::channel(false);
+    Api::new(gate, Others::new(), stopping).stats(job_id(job).ok()?, WIDTH).await.ok()
+}
+
+impl Api {
+    pub(super) async fn stats(&self, job: JobId, width: u32) -> Answer<JobStats> {
+        match self.ask_of_job(Command::Stats { job, width }).await? {
+            Told::Reply(Reply::Stats(stats)) => Ok(JobStats::from(&*stats)),
+            Told::Archive(archive) => Ok(JobStats::from(&archive.stats(width))),
+            Told::Reply(_) => Err(Box::new(Problem::unexpected())),
+        }
     }
 }
 

@@ -97,7 +97,9 @@ fn view(status: JobStatus) -> JobView {
         status,
         reason: String::new(),
         workflow_names: vec!["login".to_owned()],
-        families: Vec::new(),
+        steps: Vec::new(),
+        thresholds: Vec::new(),
+        ends: Default::default(),
         workflows: vec![WorkflowView {
             workflow: WorkflowIx::new(0),
             status: WorkflowStatus::Running,

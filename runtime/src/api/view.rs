@@ -3,6 +3,7 @@
 
 mod capacity;
 mod flow;
+mod step;
 mod times;
 
 use std::time::Duration;
@@ -14,9 +15,10 @@ use hyperscale_core::report::{self, JobStatus, WorkflowStatus};
 use serde::{Deserialize, Serialize};
 
 use super::stats::Window;
-use crate::summary::{Metric, workflow_metrics};
+use crate::summary::{Metric, Threshold, workflow_metrics};
 pub use capacity::{Datacenter, Room};
 pub use flow::{Flow, FlowClass};
+pub use step::Step;
 pub use times::Times;
 
 /// The answer to a submission.
@@ -98,6 +100,12 @@ pub struct Job {
     pub reason: String,
     /// In the order of the plan; empty before the first report.
     pub workflows: Vec<Workflow>,
+    /// How they stand by what is measured so far; only the result decides.
+    #[serde(default)]
+    pub thresholds: Vec<Threshold>,
+    /// When its load is expected to be over, in seconds since it was let go; 0 if nothing tells.
+    #[serde(default)]
+    pub expected_end: f64,
     /// Its place among the jobs that wait for their turn, from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<u32>,
@@ -107,7 +115,7 @@ pub struct Job {
 }
 
 /// A workflow while it runs.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Workflow {
     /// Its name.
     pub name: String,
@@ -135,6 +143,18 @@ pub struct Workflow {
     pub window: Option<Window>,
     /// Since the start, with k6's names.
     pub metrics: Vec<Metric>,
+    /// The same of each step, in short.
+    #[serde(default)]
+    pub steps: Vec<Step>,
+    /// Up to when that is, in seconds since load of the job was let go.
+    #[serde(default)]
+    pub measured_until: f64,
+    /// The most frequent cause of failures, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// Seconds of its runs in which the load generator was at its limit.
+    #[serde(default)]
+    pub saturated_seconds: u64,
 }
 
 /// The cluster as a gate sees it.
@@ -274,6 +294,8 @@ impl From<&api::JobView> for Job {
             terminal: view.status.is_terminal(),
             reason: view.reason.clone(),
             workflows: workflows.collect(),
+            thresholds: view.thresholds.iter().map(Threshold::from).collect(),
+            expected_end: view.ends.as_secs_f64(),
             position: view.position,
             times: Times::from(view.times),
         }
@@ -352,7 +374,10 @@ fn millis(span: Duration) -> u64 {
 fn workflow(job: &api::JobView, view: &report::WorkflowView) -> Workflow {
     let place = usize::from(view.workflow.get());
     let name = job.workflow_names.get(place).cloned();
-    let families = job.families.get(place).map_or(&[][..], Vec::as_slice);
+    let steps = job.steps.get(place).map_or(&[][..], Vec::as_slice);
+    let families: Vec<_> = steps.iter().map(|(_, family)| *family).collect();
+    let steps = steps.iter().zip(&view.totals.steps);
+    let cause = view.totals.causes.iter().max_by_key(|(.., count)| *count);
     Workflow {
         name: name.unwrap_or_else(|| view.workflow.to_string()),
         status: workflow_status(view.status).to_owned(),
@@ -365,7 +390,11 @@ fn workflow(job: &api::JobView, view: &report::WorkflowView) -> Workflow {
         second: view.second,
         shards_late: view.shards_late,
         window: None,
-        metrics: workflow_metrics(&view.totals, families, view.lived.span()),
+        metrics: workflow_metrics(&view.totals, &families, view.lived.span()),
+        steps: steps.map(|((name, _), totals)| Step::of(name, totals)).collect(),
+        measured_until: view.lived.until.as_secs_f64(),
+        cause: cause.map(|(class, cause, _)| format!("{}: {cause}", class.name())),
+        saturated_seconds: view.totals.saturated,
     }
 }
 

@@ -14,6 +14,8 @@
 //! | `POST /checkout` with the same | 201 `{"order": n}`; 401 without |
 //! | `GET /status/{code}` | that status; 400 outside 200..=599 |
 //! | `GET /slow?ms=N` | 200 after N ms, at most 60,000 |
+//! | `POST /upload` with a body of up to 64 KiB | 201 `{"bytes": n}` |
+//! | `GET /chat` | a WebSocket that says back what it hears |
 //! | `GET /stats` | 200 `{"requests": n}`, itself not counted |
 
 use std::io;
@@ -24,6 +26,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use axum::Router;
+use axum::body::Bytes;
+use axum::extract::ws::{Message, WebSocketUpgrade};
 use axum::extract::{DefaultBodyLimit, Json, Path, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
@@ -117,6 +121,8 @@ fn router(counters: Arc<Counters>) -> Router {
         .route("/checkout", post(checkout))
         .route("/status/{code}", get(status))
         .route("/slow", get(slow))
+        .route("/upload", post(upload))
+        .route("/chat", get(chat))
         .layer(from_fn_with_state(counters.clone(), count))
         .route("/stats", get(stats))
         .layer(DefaultBodyLimit::max(BODY_MAX))
@@ -126,6 +132,21 @@ fn router(counters: Arc<Counters>) -> Router {
 async fn count(State(counters): State<Arc<Counters>>, request: Request, next: Next) -> Response {
     counters.requests.fetch_add(1, Ordering::Relaxed);
     next.run(request).await
+}
+
+async fn upload(body: Bytes) -> Response {
+    (StatusCode::CREATED, Json(json!({ "bytes": body.len() }))).into_response()
+}
+
+async fn chat(upgrade: WebSocketUpgrade) -> Response {
+    upgrade.max_message_size(BODY_MAX).on_upgrade(|mut socket| async move {
+        while let Some(Ok(message)) = socket.recv().await {
+            let is_said = matches!(message, Message::Text(_) | Message::Binary(_));
+            if is_said && socket.send(message).await.is_err() {
+                return;
+            }
+        }
+    })
 }
 
 async fn items() -> Json<Value> {

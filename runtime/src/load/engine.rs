@@ -95,8 +95,8 @@ impl Engine {
     /// A thread could not be started.
     pub fn start(cores: u16, events: mpsc::Sender<Input>) -> io::Result<Self> {
         let limit = getrlimit(Resource::Nofile);
-        if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit })
-        {
+        let current = Some(super::http::failure::open_files_max());
+        if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit }) {
             // Connections above the soft limit will fail, and be counted.
             tracing::debug!(%error, "the limit of open files stays as it is");
         }

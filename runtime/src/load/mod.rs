@@ -16,4 +16,4 @@ pub mod sources;
 pub use engine::Engine;
 pub(crate) use flow::look::Look;
 pub use flow::secret::check as check_secrets;
-pub use flow::wire_log::TARGET as HTTP_LOG;
+pub use http::LOG as HTTP_LOG;

@@ -5,6 +5,9 @@ use std::fmt;
 use hyperscale_core::plan::nearest;
 use serde::de::{Expected, Unexpected};
 
+/// More names are of no help in a list.
+const LISTED_MAX: usize = 10;
+
 /// A place in a text; both count from 1, columns in characters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Position {
@@ -25,11 +28,19 @@ pub struct TextError {
     pub message: String,
     /// What would help.
     pub hint: Option<String>,
+    /// The line at `position`.
+    pub quote: Option<Box<str>>,
 }
 
 impl TextError {
     pub(super) fn new(source: &str, position: Option<Position>, message: String) -> Self {
-        Self { source: source.to_owned(), position, message, hint: None }
+        Self { source: source.to_owned(), position, message, hint: None, quote: None }
+    }
+
+    /// The same with its line of `text`.
+    pub(super) fn quoting(self, text: &str) -> Self {
+        let line = self.position.and_then(|at| text.lines().nth(at.line.checked_sub(1)? as usize));
+        Self { quote: line.map(|line| line.trim_start_matches('\u{feff}').into()), ..self }
     }
 }
 
@@ -69,7 +80,7 @@ impl Refusal {
 
     pub(super) fn of(self, source: &str) -> TextError {
         let Self { position, message, hint } = self;
-        TextError { source: source.to_owned(), position, message, hint }
+        TextError { source: source.to_owned(), position, message, hint, quote: None }
     }
 
     fn unknown(what: &str, name: &str, expected: &[&str]) -> Self {
@@ -133,7 +144,12 @@ impl serde::de::Error for Refusal {
     }
 
     fn unknown_field(name: &str, expected: &'static [&'static str]) -> Self {
-        Self::unknown("field", name, expected)
+        let refusal = Self::unknown("field", name, expected);
+        let all = || match expected.len() {
+            ..=LISTED_MAX => format!("expected one of `{}`", expected.join("`, `")),
+            _ => "`hyperscale new` writes a plan with the usual fields".to_owned(),
+        };
+        Self { hint: Some(refusal.hint.unwrap_or_else(all)), ..refusal }
     }
 
     fn unknown_variant(name: &str, expected: &'static [&'static str]) -> Self {

@@ -77,7 +77,7 @@ fn parse_within(environment: &Environment, text: &str, source: &str) -> Result<R
         RawPlan::deserialize(&root)
     });
     // It has done its work, and may have what is nobody else's business.
-    read.map(|raw| RawPlan { env: None, ..raw }).map_err(|refusal| refusal.of(source))
+    read.map(|raw| RawPlan { env: None, ..raw }).map_err(|refusal| refusal.of(source).quoting(text))
 }
 
 /// Reads and checks the text of a plan without opening any file; `source` names it in errors.
@@ -170,7 +170,7 @@ fn read(source: impl Read) -> Result<String, String> {
 
 fn located(error: PlanError, text: &str, source: &str) -> TextError {
     let position = place::find(text, &error.path);
-    TextError { hint: error.hint, ..TextError::new(source, position, error.message) }
+    TextError { hint: error.hint, ..TextError::new(source, position, error.message) }.quoting(text)
 }
 
 #[cfg(test)]

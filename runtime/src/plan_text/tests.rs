@@ -1,3 +1,5 @@
+mod schema;
+
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::time::Duration;

@@ -6,7 +6,8 @@ use hyperscale_core::ids::PartIx;
 use hyperscale_core::plan::{PlanTime, grpc};
 use hyperscale_core::report::Loss as CoreLoss;
 use hyperscale_core::report::{
-    Early, JobResult, LossKind, PartOutcome, PartRow, WorkflowNames, WorkflowResult, WorkflowStatus,
+    Early, JobResult, LossKind, PartOutcome, PartRow, ThresholdOutcome, WorkflowNames,
+    WorkflowResult, WorkflowStatus,
 };
 use hyperscale_core::stats::{CheckTotals, ErrorClass, StepTotals, Totals};
 
@@ -16,6 +17,7 @@ use super::document::{
 };
 use super::format::rfc3339;
 use super::metrics::{Sum, time, workflow_metrics};
+use crate::api::stats::JobStats;
 use crate::api::view;
 
 const VERSION: &str = "1.0.0";
@@ -33,6 +35,7 @@ impl Summary {
             metadata: Metadata {
                 generated_at: rfc3339(now),
                 hyperscale_version: env!("CARGO_PKG_VERSION").to_owned(),
+                machine: None,
             },
             config: Config {
                 name: result.name.clone(),
@@ -46,12 +49,24 @@ impl Summary {
             results: Results {
                 checks: Checks { metrics: sum.checks(lived), results: checks(result) },
                 metrics: sum.all(lived),
-                thresholds: thresholds(result),
+                percentiles: sum.percentiles(),
+                thresholds: result.thresholds.iter().map(Threshold::from).collect(),
                 errors: errors(result),
                 workflows: named(result).map(|(name, one)| workflow(&name, one)).collect(),
             },
             cluster: cluster(result),
         }
+    }
+
+    /// The same with what the job measured over time, if that is still known.
+    pub fn with_windows(mut self, stats: Option<JobStats>) -> Self {
+        for measured in stats.into_iter().flat_map(|stats| stats.workflows) {
+            let mut all = self.results.workflows.iter_mut();
+            if let Some(workflow) = all.find(|workflow| workflow.name == measured.name) {
+                workflow.windows = measured.windows;
+            }
+        }
+        self
     }
 }
 
@@ -61,6 +76,8 @@ fn named(result: &JobResult) -> impl Iterator<Item = (WorkflowNames, &WorkflowRe
         let place = usize::from(workflow.workflow.get());
         let names = result.names.get(place).cloned().unwrap_or_else(|| WorkflowNames {
             name: workflow.workflow.to_string(),
+            load: String::new(),
+            target: String::new(),
             steps: Default::default(),
             families: Default::default(),
             checks: Default::default(),
@@ -180,16 +197,15 @@ fn unexpected(step: &StepTotals, wrong: &[u16]) -> Vec<(Option<u16>, u64)> {
     }
 }
 
-fn thresholds(result: &JobResult) -> Vec<Threshold> {
-    let outcomes = result.thresholds.iter();
-    outcomes
-        .map(|outcome| Threshold {
+impl From<&ThresholdOutcome> for Threshold {
+    fn from(outcome: &ThresholdOutcome) -> Self {
+        Self {
             metric: outcome.metric.clone(),
             expression: outcome.text.clone(),
             ok: outcome.ok,
             observed: outcome.observed_micro.map(|micro| micro as f64 / 1e6),
-        })
-        .collect()
+        }
+    }
 }
 
 fn workflow(names: &WorkflowNames, result: &WorkflowResult) -> Workflow {
@@ -214,6 +230,8 @@ fn workflow(names: &WorkflowNames, result: &WorkflowResult) -> Workflow {
     });
     Workflow {
         name: names.name.clone(),
+        load: names.load.clone(),
+        target: names.target.clone(),
         status: status.to_owned(),
         reason: result.reason.clone(),
         start: result.start.as_secs_f64(),
@@ -231,6 +249,7 @@ fn workflow(names: &WorkflowNames, result: &WorkflowResult) -> Workflow {
         metrics: workflow_metrics(&result.totals, &names.families, lived),
         groups: groups(names, result),
         steps: steps.collect(),
+        windows: Vec::new(),
     }
 }
 

@@ -1,9 +1,12 @@
 //! The summary document. Its core is k6's machine-readable summary; fields that k6 has keep k6's
 //! names.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::count::Count;
+use crate::api::stats::Window;
 use crate::api::view::Times;
 
 /// A finished job.
@@ -37,6 +40,9 @@ pub struct Metadata {
     /// The program's version.
     #[serde(rename = "hyperscaleVersion")]
     pub hyperscale_version: String,
+    /// What made the load, where that was one machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
 }
 
 /// What was run.
@@ -61,6 +67,9 @@ pub struct Results {
     pub checks: Checks,
     /// Over the whole job. A trend without samples is left out.
     pub metrics: Vec<Metric>,
+    /// By metric, percentiles of the times of requests, each with its milliseconds.
+    #[serde(default)]
+    pub percentiles: BTreeMap<String, Vec<[f64; 2]>>,
     /// Every threshold with its outcome.
     pub thresholds: Vec<Threshold>,
     /// Why requests failed, by workflow and class: at most eight causes of each workflow, and what
@@ -220,6 +229,12 @@ impl Threshold {
 pub struct Workflow {
     /// Its name.
     pub name: String,
+    /// What its executor asked for, in words.
+    #[serde(default)]
+    pub load: String,
+    /// Where its paths led.
+    #[serde(default)]
+    pub target: String,
     /// `completed`, `failed`, `cancelled` or `skipped`.
     pub status: String,
     /// Why it failed or was skipped; empty otherwise.
@@ -255,6 +270,9 @@ pub struct Workflow {
     pub groups: Vec<Step>,
     /// Its request steps in the order of the flow.
     pub steps: Vec<Step>,
+    /// What it measured over plan time, in files that commands write; the API has it as `stats`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub windows: Vec<Window>,
 }
 
 /// What began in a workflow's `warm_up`, which is in no metric.

@@ -38,6 +38,25 @@ pub fn bytes(bytes: f64) -> String {
     format!("{value:.digits$} {}", units[unit])
 }
 
+/// A share from 0 to 1 as `12.34%`. Rounding makes neither none nor all of what is not.
+pub fn percent(share: f64) -> String {
+    match share * 100.0 {
+        few if few > 0.0 && few < 0.005 => "<0.01%".to_owned(),
+        99.995..100.0 => "99.99%".to_owned(),
+        part => format!("{part:.2}%"),
+    }
+}
+
+/// The share of the load that a result rests on.
+pub(crate) fn coverage(coverage: Option<f64>) -> String {
+    match coverage {
+        // Rounding must not hide a hole.
+        Some(share) if share < 1.0 => format!("{:.2}%", (share * 10_000.0).floor() / 100.0),
+        Some(_) => "100%".to_owned(),
+        None => "nothing ran".to_owned(),
+    }
+}
+
 /// Two decimals without trailing zeros.
 pub(super) fn short(value: f64) -> String {
     let text = format!("{value:.2}");

@@ -11,7 +11,7 @@ use hyperscale_core::stats::{
 use super::count::Count;
 use super::document::{Counter, Metric, Rate, Values};
 use super::format::micros;
-use super::trend::{gauge, recorded_trend, trend};
+use super::trend::{gauge, percentiles, recorded_trend, trend};
 
 /// Sums over steps, workflows or both.
 #[derive(Clone, Default, Debug)]
@@ -114,6 +114,15 @@ impl Sum {
         found.push(counter("data_sent", "data", self.sent, lived));
         found.push(counter("data_received", "data", self.received, lived));
         found
+    }
+
+    /// Of durations and latencies, by their names.
+    pub(super) fn percentiles(&self) -> BTreeMap<String, Vec<[f64; 2]>> {
+        let all = Family::ALL.into_iter().zip(&self.requests).flat_map(|(family, of)| {
+            let times = TIMES.iter().zip(&of.times).take(2);
+            times.map(move |(name, samples)| (family.named(name), percentiles(samples)))
+        });
+        all.filter(|(_, points)| !points.is_empty()).collect()
     }
 
     /// Requests, bytes and iterations.

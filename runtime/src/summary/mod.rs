@@ -1,6 +1,6 @@
 //! What a finished job is told as: a JSON document (`--summary-export`, `GET /v1/jobs/{id}/result`)
-//! and a text in k6's shape. The text is rendered from the document alone, so both say the same
-//! wherever they are made.
+//! and texts: one that fits a screen, and all of it in k6's shape. They are rendered from the
+//! document alone, as reports are, so all say the same wherever they are made.
 //!
 //! Counters are exact integers, sums over every counted run. Percentiles come from merged
 //! histograms. What is missing is listed under `cluster.losses` and shows in `coverage`.
@@ -8,10 +8,14 @@
 //! Does not do: judge. Thresholds arrive with their outcome.
 
 mod build;
+mod compact;
 mod count;
 mod document;
+mod findings;
 mod format;
 mod metrics;
+mod requests;
+mod sheet;
 mod text;
 mod trend;
 
@@ -20,9 +24,13 @@ pub use document::{
     CheckResult, Checks, Cluster, Config, Counter, Failed, Loss, Metadata, Metric, Rate, Results,
     Step, Summary, Threshold, Trend, Values, Workflow,
 };
-pub(crate) use format::rfc3339;
-pub use format::{bytes, duration_ms, seconds};
+pub use findings::several;
+pub use format::{bytes, duration_ms, percent, seconds};
+pub(crate) use format::{coverage, rfc3339};
 pub use metrics::{rate_of, workflow_metrics};
+pub use requests::{Requests, count_of, trend_of};
+pub use sheet::{COLUMNS, Sheet, Tone, fitted, folded};
+pub(crate) use text::{remarks, values};
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

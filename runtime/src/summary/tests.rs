@@ -73,6 +73,8 @@ fn names(name: &str, steps: &[&str]) -> WorkflowNames {
     WorkflowNames {
         name: name.to_owned(),
         steps: steps.iter().map(|s| (*s).to_owned()).collect::<Vec<_>>().try_into().expect("few"),
+        load: "20 VUs for 30s".to_owned(),
+        target: "https://shop.example".to_owned(),
         checks: Default::default(),
         rows: Default::default(),
         groups: Default::default(),
@@ -163,7 +165,7 @@ fn thresholds() -> Vec<ThresholdOutcome> {
     judged.map(outcome).to_vec()
 }
 
-fn summary() -> Summary {
+pub(crate) fn summary() -> Summary {
     Summary::of(&result(), UNIX_EPOCH + Duration::from_secs(1_767_225_599))
 }
 
@@ -346,4 +348,25 @@ fn whatever_is_shown_can_be_a_threshold() {
         let checked = crate::plan_text::parse_and_check(&plan, "plan").map_err(|e| e.to_string());
         assert_eq!(checked.map(|plan| plan.thresholds.len()), Ok(1), "{}", metric.name);
     }
+}
+
+#[test]
+fn the_compact_text_is_golden_and_no_name_makes_it_wider() {
+    let mut summary = summary();
+    check_golden("compact.txt", &summary.compact(false));
+    let long = "/long".repeat(50);
+    let steps = &mut summary.results.workflows[0].steps;
+    *steps = vec![Step { name: long.clone(), ..steps[0].clone() }; 50];
+    (summary.config.name, summary.results.errors[0].cause) = (long.clone(), long);
+    let text = summary.compact(false);
+    assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "{text}");
+    assert!(text.contains("and 45 more steps"), "{text}");
+}
+
+#[test]
+fn without_thresholds_a_run_with_failures_is_not_green() {
+    let mut summary = summary();
+    (summary.degraded, summary.results.thresholds) = (false, Vec::new());
+    let said = "COMPLETED; 12 requests failed, 8 iterations dropped";
+    assert_eq!(summary.headline(), (Tone::Doubtful, said.to_owned()));
 }

@@ -8,8 +8,10 @@ use super::document::{
     Cluster, Datacenter, Failed, Loss, Metric, Rows, Summary, Threshold, Trend, Values, WarmUp,
     Workflow,
 };
-use super::format::{bytes, duration_ms, seconds, short};
+use super::format::{bytes, coverage, duration_ms, percent, seconds, short};
 use super::metrics::OWN;
+use super::sheet::Tone;
+use super::trend::columns;
 
 const LABEL: usize = 31;
 
@@ -47,7 +49,7 @@ impl Page {
             self.errors(&summary.results.errors)?;
         }
         for workflow in &summary.results.workflows {
-            self.workflow(workflow, &summary.cluster.losses)?;
+            self.workflow(workflow, summary)?;
         }
         if !summary.cluster.losses.is_empty() {
             self.losses(&summary.cluster)?;
@@ -75,14 +77,7 @@ impl Page {
                 self.datacenter(datacenter)?;
             }
         }
-        let generator = cluster.generator;
-        if generator.saturated_seconds > 0 {
-            let share = generator.saturated_seconds * 100 / generator.watched_seconds.max(1);
-            let text = format!(
-                "SATURATED: the load generator was at its limit for {} % of the time: what was \
-                 measured then tells of it, not of the target; use more cores or workers",
-                share.max(1)
-            );
+        if let Some(text) = summary.saturation() {
             let text = self.paint(&text, false);
             writeln!(self.out, "  {text}")?;
         }
@@ -124,12 +119,8 @@ impl Page {
                 metric = &threshold.metric;
                 writeln!(self.out, "    {metric}")?;
             }
-            let (mark, observed) = match threshold.ok {
-                Some(true) => (self.paint("✓", true), observed(threshold)),
-                Some(false) => (self.paint("✗", false), observed(threshold)),
-                None if threshold.observed.is_some() => (self.paint("?", false), open(threshold)),
-                None => ("-".to_owned(), "not run".to_owned()),
-            };
+            let (tone, observed) = (threshold.tone(), threshold.reading());
+            let mark = tone.paint(tone.mark(), self.color);
             write!(self.out, "    {mark} '{}' {observed}", threshold.expression)?;
             if summary.reason == format!("{metric}: {}", threshold.expression) {
                 write!(self.out, " (ended the run; what came after counts too)")?;
@@ -199,7 +190,7 @@ impl Page {
         Ok(())
     }
 
-    fn workflow(&mut self, workflow: &Workflow, losses: &[Loss]) -> fmt::Result {
+    fn workflow(&mut self, workflow: &Workflow, summary: &Summary) -> fmt::Result {
         self.block(&format!("WORKFLOW {}", workflow.name))?;
         let ran = seconds(workflow.duration);
         let (shards, coverage) = (workflow.shards, coverage(workflow.coverage));
@@ -220,25 +211,14 @@ impl Page {
             Some(_) => writeln!(self.out, "    it ended before its time: VUs gave up")?,
             None => {}
         }
-        for rows in workflow.unique_rows.iter().filter(|rows| rows.last.is_some()) {
-            let is_lost =
-                |loss: &Loss| loss.workflow == workflow.name && !loss.unique_rows.is_empty();
-            let is_sure = !losses.iter().any(is_lost);
-            let rest = if is_sure { "" } else { ", maybe without those that are declared lost" };
-            writeln!(self.out, "    it used {}{rest}", span(rows))?;
+        for remark in remarks(workflow, &summary.cluster.losses) {
+            writeln!(self.out, "    {remark}")?;
         }
-        if let Some(WarmUp { duration, requests, failed, .. }) = workflow.warm_up {
-            let span = seconds(duration);
-            writeln!(
-                self.out,
-                "    warm-up: {span} left out   requests: {requests}   failed: {failed}"
-            )?;
-        }
-        if workflow.held > 0 {
-            writeln!(self.out, "    max_rps: {} requests waited for their turn", workflow.held)?;
-        }
+        // What the only workflow, or the only step, measured stands above as the total.
+        let is_only = summary.results.workflows.len() == 1;
         let brief = ["iterations", "dropped_iterations", "iteration_duration"];
-        for metric in workflow.metrics.iter().filter(|one| brief.contains(&one.name.as_str())) {
+        for metric in workflow.metrics.iter().filter(|one| !is_only && brief.contains(&&*one.name))
+        {
             self.row(metric)?;
         }
         let brief = ["http_reqs", "http_req_failed", "http_req_duration", "http_req_latency"];
@@ -246,7 +226,7 @@ impl Page {
             writeln!(self.out, "    group {}", group.name)?;
             group.metrics.iter().try_for_each(|metric| self.row(metric))?;
         }
-        for step in &workflow.steps {
+        for step in workflow.steps.iter().filter(|_| !is_only || workflow.steps.len() > 1) {
             writeln!(self.out, "    {}", step.name)?;
             let is_brief = |one: &&Metric| brief.contains(&&*Family::of_name(&one.name).1);
             for metric in step.metrics.iter().filter(is_brief) {
@@ -258,47 +238,7 @@ impl Page {
 
     fn losses(&mut self, cluster: &Cluster) -> fmt::Result {
         self.block("DECLARED LOSSES")?;
-        let several = cluster.datacenters.len() > 1;
-        for loss in &cluster.losses {
-            let (from, until) = (seconds(loss.from), seconds(loss.until));
-            let what = match loss.kind.as_str() {
-                "unreported" => "may have been issued and are not in the totals",
-                _ => "were not issued and are in dropped_iterations",
-            };
-            let (workflow, shard, worker) = (&loss.workflow, loss.shard, loss.worker);
-            write!(self.out, "    {}: {workflow}", loss.kind)?;
-            if worker != 0 {
-                write!(self.out, " shard {shard} on worker n{worker}")?;
-            }
-            if several || worker == 0 {
-                write!(self.out, " in datacenter {}", loss.datacenter)?;
-            }
-            let most = if loss.kind == "unreported" { "at most " } else { "" };
-            let items = loss.items.map(|items| format!("{most}{items}"));
-            let items = items.unwrap_or_else(|| "unknown many".to_owned());
-            if loss.items == Some(0) {
-                writeln!(self.out, " from {from} until {until}: its VUs began nothing")?;
-                continue;
-            }
-            write!(self.out, " from {from} until {until}: {items} iterations {what}")?;
-            for rows in &loss.unique_rows {
-                write!(self.out, ", {}", span(rows))?;
-            }
-            match loss.numbers.filter(|_| loss.unique_rows.is_empty()) {
-                Some([first, last, 1]) => write!(self.out, ", numbers {first} to {last}")?,
-                Some([first, last, step]) => {
-                    write!(self.out, ", every {step}th number from {first} to {last}")?;
-                }
-                None => {}
-            }
-            // Which of those before were open when the worker spoke last, nobody knows.
-            let named = loss.numbers.map(|[first, last, step]| (last - first) / step.max(1) + 1);
-            match loss.items.zip(named).map(|(items, named)| items.saturating_sub(named)) {
-                Some(open) if open > 0 => writeln!(self.out, " and {open} before them")?,
-                _ => writeln!(self.out)?,
-            }
-        }
-        Ok(())
+        cluster.losses.iter().try_for_each(|loss| writeln!(self.out, "    {}", cluster.told(loss)))
     }
 
     fn block(&mut self, title: &str) -> fmt::Result {
@@ -311,22 +251,72 @@ impl Page {
     }
 
     fn paint(&self, text: &str, good: bool) -> String {
-        match (self.color, good) {
-            (false, _) => text.to_owned(),
-            (true, true) => format!("\x1b[32m{text}\x1b[0m"),
-            (true, false) => format!("\x1b[31m{text}\x1b[0m"),
+        if good { Tone::Good } else { Tone::Bad }.paint(text, self.color)
+    }
+}
+
+impl Cluster {
+    /// One of its losses in words.
+    pub(crate) fn told(&self, loss: &Loss) -> String {
+        let Loss { kind, workflow, shard, worker, .. } = loss;
+        let mut text = format!("{kind}: {workflow}");
+        if *worker != 0 {
+            text += &format!(" shard {shard} on worker n{worker}");
+        }
+        if self.datacenters.len() > 1 || *worker == 0 {
+            text += &format!(" in datacenter {}", loss.datacenter);
+        }
+        text += &format!(" from {} until {}: ", seconds(loss.from), seconds(loss.until));
+        let (most, what) = match kind.as_str() {
+            "unreported" => ("at most ", "may have been issued and are not in the totals"),
+            _ => ("", "were not issued and are in dropped_iterations"),
+        };
+        text += &match loss.items {
+            Some(0) => return text + "its VUs began nothing",
+            Some(items) => format!("{most}{items} iterations {what}"),
+            None => format!("unknown many iterations {what}"),
+        };
+        text.extend(loss.unique_rows.iter().map(|rows| format!(", {}", span(rows))));
+        text += &match loss.numbers.filter(|_| loss.unique_rows.is_empty()) {
+            Some([first, last, 1]) => format!(", numbers {first} to {last}"),
+            Some([first, last, step]) => format!(", every {step}th number from {first} to {last}"),
+            None => String::new(),
+        };
+        // Which of those before were open when the worker spoke last, nobody knows.
+        let named = loss.numbers.map(|[first, last, step]| (last - first) / step.max(1) + 1);
+        match loss.items.zip(named).map(|(items, named)| items.saturating_sub(named)) {
+            Some(open) if open > 0 => format!("{text} and {open} before them"),
+            _ => text,
         }
     }
 }
 
-fn values(metric: &Metric) -> String {
+/// What a workflow did that its metrics do not show.
+pub(crate) fn remarks(workflow: &Workflow, losses: &[Loss]) -> Vec<String> {
+    let is_lost = |loss: &Loss| loss.workflow == workflow.name && !loss.unique_rows.is_empty();
+    let is_sure = !losses.iter().any(is_lost);
+    let rest = if is_sure { "" } else { ", maybe without those that are declared lost" };
+    let used = workflow.unique_rows.iter().filter(|rows| rows.last.is_some());
+    let mut all: Vec<_> = used.map(|rows| format!("it used {}{rest}", span(rows))).collect();
+    if let Some(WarmUp { duration, requests, failed, .. }) = workflow.warm_up {
+        let span = seconds(duration);
+        all.push(format!("warm-up: {span} left out   requests: {requests}   failed: {failed}"));
+    }
+    if workflow.held > 0 {
+        all.push(format!("max_rps: {} requests waited for their turn", workflow.held));
+    }
+    all
+}
+
+/// All values of a metric in a line.
+pub(crate) fn values(metric: &Metric) -> String {
     match &metric.values {
         Values::Counter(counter) if metric.contains == "data" => {
             format!("{:<10} {}/s", bytes(counter.count.whole as f64), bytes(counter.rate))
         }
         Values::Counter(counter) => format!("{:<10} {:.2}/s", counter.count, counter.rate),
         Values::Rate(rate) => {
-            let share = format!("{:.2}%", rate.rate * 100.0);
+            let share = percent(rate.matches as f64 / rate.total.max(1) as f64);
             format!("{share:<10} {} out of {}", rate.matches, rate.total)
         }
         Values::Gauge(gauge) => {
@@ -339,50 +329,6 @@ fn values(metric: &Metric) -> String {
 }
 
 fn trend_values(trend: &Trend, shown: fn(f64) -> String) -> String {
-    let columns = [
-        ("avg", trend.avg),
-        ("min", trend.min),
-        ("med", trend.med),
-        ("max", trend.max),
-        ("p(90)", trend.p90),
-        ("p(95)", trend.p95),
-        ("p(99)", trend.p99),
-        ("p(99.9)", trend.p999),
-    ];
-    let columns = columns.map(|(name, value)| format!("{name}={:<8}", shown(value)));
+    let columns = columns(trend).map(|(name, value)| format!("{name}={:<8}", shown(value)));
     columns.join(" ").trim_end().to_owned()
-}
-
-/// The left side of the expression with the value in the metric's unit.
-fn open(threshold: &Threshold) -> String {
-    format!("{} as far as that is known: some seconds came together", observed(threshold))
-}
-
-fn observed(threshold: &Threshold) -> String {
-    let Some(value) = threshold.observed else { return "no samples".to_owned() };
-    let expression = &threshold.expression;
-    let stat = expression
-        .find(['<', '>', '=', '!'])
-        .map_or(expression.as_str(), |at| expression.get(..at).unwrap_or(expression));
-    let stat = stat.trim();
-    let (_, metric) = Family::of_name(threshold.metric.split('{').next().unwrap_or_default());
-    let metric = metric.as_str();
-    let shares = ["http_req_failed", "checks", "coverage"];
-    let times = ["http_req_", "iteration_", "group_"].iter().any(|name| metric.starts_with(name));
-    let shown = match metric {
-        _ if stat == "count" => short(value),
-        _ if shares.contains(&metric) => format!("{:.2}%", value * 100.0),
-        _ if times => duration_ms(value),
-        _ => short(value),
-    };
-    format!("{stat}={shown}")
-}
-
-fn coverage(coverage: Option<f64>) -> String {
-    match coverage {
-        // Rounding must not hide a hole.
-        Some(share) if share < 1.0 => format!("{:.2}%", (share * 10_000.0).floor() / 100.0),
-        Some(_) => "100%".to_owned(),
-        None => "nothing ran".to_owned(),
-    }
 }

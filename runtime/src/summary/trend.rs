@@ -43,6 +43,34 @@ pub(super) fn gauge(of: &Recorded) -> Option<Gauge> {
     (of.samples > 0).then_some(Gauge { value, min, max })
 }
 
+/// Its values by the names that thresholds have for them.
+pub(super) const fn columns(trend: &Trend) -> [(&'static str, f64); 8] {
+    [
+        ("avg", trend.avg),
+        ("min", trend.min),
+        ("med", trend.med),
+        ("max", trend.max),
+        ("p(90)", trend.p90),
+        ("p(95)", trend.p95),
+        ("p(99)", trend.p99),
+        ("p(99.9)", trend.p999),
+    ]
+}
+
+/// Percentiles with their milliseconds, as far into the tail as there are samples for.
+pub(super) fn percentiles(samples: &Histogram) -> Vec<[f64; 2]> {
+    const WHOLE: u32 = 100_000;
+    const AT: [u32; 24] = [
+        1_000, 10_000, 25_000, 40_000, 50_000, 60_000, 70_000, 75_000, 80_000, 85_000, 90_000,
+        93_000, 95_000, 97_000, 98_000, 99_000, 99_500, 99_800, 99_900, 99_950, 99_980, 99_990,
+        99_995, 99_999,
+    ];
+    let count = samples.count();
+    let all = AT.into_iter().zip(samples.quantiles(AT));
+    let known = all.filter(|(at, _)| count.saturating_mul((WHOLE - at).into()) >= WHOLE.into());
+    known.filter_map(|(at, us)| Some([f64::from(at) / 1e3, ms(us?)])).collect()
+}
+
 /// Thousandths of what is shown.
 fn ms(us: u64) -> f64 {
     us as f64 / 1000.0

@@ -19,6 +19,7 @@ use super::outbox::Outbox;
 use super::peers::{Direction, Peers};
 
 /// How long what was sent may go without acknowledgement.
+#[cfg(target_os = "linux")]
 const UNHEARD_MAX: Duration = Duration::from_secs(3);
 /// How long a greeting may take.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
@@ -65,8 +66,8 @@ impl Link {
     ) -> Result<Self, GreetingError> {
         // Only latency is at stake.
         let _ = stream.set_nodelay(true);
-        let unheard = u32::try_from(UNHEARD_MAX.as_millis()).unwrap_or(u32::MAX);
-        let _ = rustix::net::sockopt::set_tcp_user_timeout(&stream, unheard);
+        #[cfg(target_os = "linux")]
+        let _ = rustix::net::sockopt::set_tcp_user_timeout(&stream, UNHEARD_MAX.as_millis() as u32);
         tokio::time::timeout(GREETING_TIMEOUT, Self::exchange(stream, me, expected))
             .await
             .map_err(|_| GreetingError::Silent(format!("nothing within {GREETING_TIMEOUT:?}")))?

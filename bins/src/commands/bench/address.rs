@@ -27,7 +27,7 @@ impl FromStr for Address {
         }
         let (host, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         if let Some((user, host)) = host.rsplit_once('@') {
-            let write = "write `-H 'Authorization: Basic ..'`";
+            let write = format!("write `-a {user}`");
             return Err(format!("`{user}@` is not sent, {write} and `{scheme}://{host}{path}`"));
         }
         if host.is_empty() || host.starts_with(':') {

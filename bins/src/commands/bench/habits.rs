@@ -5,36 +5,115 @@ use hyperscale_core::plan::raw::{RawDuration, RawRate};
 
 /// Flags of others that do not exist here, and what does what they do there.
 const OTHERS: &[(&str, &str)] = &[
-    ("-A", "`-H 'Accept: ..'` (hey, oha) or `-H 'Authorization: Basic ..'` (ab)"),
     ("-C", "`-H 'Cookie: ..'`"),
-    ("-F", "a plan with `form`, see `hyperscale bench --plan`"),
-    ("-L", "nothing: percentiles are always shown"),
+    ("-L", "`-r 10` (curl), or nothing: percentiles are always shown (wrk)"),
     ("-R", "`-q`"),
-    ("-a", "`-H 'Authorization: Basic ..'`"),
+    ("-X", "`-m` (curl) or `-x` (ab)"),
+    ("-Z", "a plan with `data`, see `hyperscale bench --plan`"),
+    ("-b", "`-d`"),
+    ("-f", "`-D`"),
     ("-i", "`-m HEAD`"),
-    ("-j", "`--summary-export FILE`"),
+    ("-j", "`--summary json`"),
     ("-k", "`--insecure` (curl), or nothing: connections are kept open (ab)"),
-    ("-o", "`--summary-export FILE`"),
+    ("-o", "`--summary-export FILE`, or `--report FILE`"),
     ("-s", "`-t` for a time-out (ab), or a plan for a script (wrk)"),
-    ("-u", "`-D FILE -m PUT`"),
-    ("-w", "a plan with `graceful_stop`, see `hyperscale bench --plan`"),
+    ("-u", "`-c` (k6), `-a` (curl) or `-D FILE -m PUT` (ab)"),
+    ("--connect-timeout", "`-t`, which counts from the start of connecting"),
     ("--connections", "`-c`"),
+    ("--dump-urls", "`hyperscale ping --rand-regex-url`, which shows one"),
     ("--duration", "`-z`"),
     ("--header", "`-H`"),
-    ("--host", "`-H 'Host: ..'`"),
-    ("--json", "`--summary-export FILE`"),
+    ("--json", "`--summary json`"),
     ("--latency", "nothing: percentiles are always shown"),
-    ("--no-tui", "`--quiet`"),
+    ("--max-repeat", "a count in the pattern, as in `[a-z]{1,8}`"),
     ("--output", "`--summary-export FILE`"),
+    ("--output-format", "`--summary`"),
     ("--rate", "`-q`"),
     ("--requests", "`-n`"),
+    ("--stats-success-breakdown", "`--summary full`"),
     ("--threads", "`--cores`"),
     ("--timeout", "`-t`"),
+    ("--vus", "`-c`"),
 ];
 
-/// What a flag of another program is here.
-pub(crate) fn meant(flag: &str) -> Option<&'static str> {
-    OTHERS.iter().find(|(name, _)| *name == flag).map(|(_, here)| *here)
+/// The same of commands that take a plan.
+const OF_PLANS: &[(&str, &str)] = &[
+    ("-c", "`--vus`"),
+    ("-n", "`--iterations`"),
+    ("-o", "`--summary-export FILE`, or `--report FILE`"),
+    ("-s", "`stages` in the plan, which may be `${env.STAGES}`"),
+    ("-z", "`--duration`"),
+    ("--insecure", "`insecure_skip_tls_verify: true` in the plan"),
+    ("--insecure-skip-tls-verify", "`insecure_skip_tls_verify: true` in the plan"),
+    ("--json", "`--summary json`"),
+    ("--no-summary", "`--summary disabled`"),
+    ("--out", "`--summary-export FILE`, or `--report FILE`"),
+    ("--stage", "`stages` in the plan, which may be `${env.STAGES}`"),
+    ("--tag", "`tags` in the plan"),
+];
+
+/// Words of hey and vegeta, which would be read as a letter and its value: `-disable-keepalive` as
+/// a body.
+const MISREAD: &[(&str, &str)] = &[
+    ("-cpus", "`--cores`"),
+    ("-disable-compression", "nothing: none is asked for"),
+    ("-disable-keepalive", "`--disable-keepalive`"),
+    ("-disable-redirects", "nothing: none are followed without `-r`"),
+    ("-duration", "`-z`"),
+    ("-h2", "`--http2`"),
+    ("-header", "`-H`"),
+    ("-host", "`--host`"),
+    ("-insecure", "`--insecure`"),
+    ("-rate", "`-q`"),
+    ("-timeout", "`-t`"),
+];
+
+/// What a flag of another program is to one of our commands.
+pub(crate) fn meant(command: &str, flag: &str) -> Option<&'static str> {
+    match command {
+        "bench" | "ping" => find(OTHERS, flag),
+        "run" | "submit" => find(OF_PLANS, flag),
+        _ => None,
+    }
+}
+
+/// What is wrong with a command line that would be taken for another.
+pub(crate) fn misread(words: &[String]) -> Option<String> {
+    words.get(1).filter(|command| ["bench", "ping"].contains(&command.as_str()))?;
+    words.iter().filter_map(|word| word.split('=').next()).find_map(|flag| {
+        Some(format!("there is no `{flag}`: what others mean by it is {}", find(MISREAD, flag)?))
+    })
+}
+
+fn find(among: &[(&str, &'static str)], flag: &str) -> Option<&'static str> {
+    among.iter().find(|(name, _)| *name == flag).map(|(_, here)| *here)
+}
+
+/// The value of `-A`.
+pub(crate) fn accept(text: &str) -> Result<String, String> {
+    media_type(text, "who asks (ab) is `-a`, the agent (curl) `-H 'User-Agent: ..'`")
+}
+
+/// The value of `-T`.
+pub(crate) fn content_type(text: &str) -> Result<String, String> {
+    media_type(text, "a time-out (wrk) is `-t`")
+}
+
+fn media_type(text: &str, others: &str) -> Result<String, String> {
+    let wrong = || format!("it is no type like `application/json`; {others}");
+    text.contains('/').then(|| text.to_owned()).ok_or_else(wrong)
+}
+
+/// The value of `-r`. Browsers follow twenty.
+pub(crate) fn redirects(text: &str) -> Result<u8, String> {
+    let wrong = || "at most 20 redirects are followed; a rate (bombardier) is `-q`".to_owned();
+    text.parse().ok().filter(|count| *count <= 20).ok_or_else(wrong)
+}
+
+/// The value of `-p`.
+pub(crate) fn streams(text: &str) -> Result<u16, String> {
+    let wrong = || "it is no number from 1 to 65535; a file to post (ab) is `-D`".to_owned();
+    text.parse().ok().filter(|count| *count > 0).ok_or_else(wrong)
 }
 
 /// A number of requests: `200`, `10k`, `1m`.
@@ -98,7 +177,16 @@ mod tests {
     #[test]
     fn flags_of_others_are_sorted_and_none_is_ours() {
         assert!(OTHERS.is_sorted_by_key(|(flag, _)| (flag.starts_with("--"), *flag)));
-        assert_eq!(meant("-R"), Some("`-q`"));
-        assert_eq!(meant("-c"), None);
+        assert_eq!(meant("bench", "-R"), Some("`-q`"));
+        let cli = <crate::args::Cli as clap::CommandFactory>::command();
+        for command in ["bench", "run"] {
+            for ours in cli.find_subcommand(command).unwrap().get_arguments() {
+                let short = ours.get_short().map(|letter| format!("-{letter}"));
+                for flag in short.into_iter().chain(ours.get_long().map(|word| format!("--{word}")))
+                {
+                    assert_eq!(meant(command, &flag), None, "{command} {flag}");
+                }
+            }
+        }
     }
 }

@@ -29,7 +29,8 @@ fn planned(flags: &[&str]) -> hyperscale_core::plan::Plan {
 #[test]
 fn the_plan_is_short_and_says_what_the_flags_say() {
     let text = |flags| plan(&parsed(flags).unwrap()).unwrap();
-    let head = "name: bench\nbase_url: http://localhost:8080\nworkflows:\n  bench:\n";
+    let head =
+        "name: bench\nbase_url: http://localhost:8080\nmax_redirects: 0\nworkflows:\n  bench:\n";
     let plain = "    executor: shared-iterations\n    vus: 50\n    iterations: 200\n    \
                  max_duration: 168h\n    flow:\n      - get: /a?b=1\n";
     assert_eq!(text(&["localhost:8080/a?b=1"]), format!("{head}{plain}"));
@@ -76,7 +77,7 @@ fn several_requests_share_a_connection_of_http_2() {
     assert_eq!((plan.http.version, plan.http.max_streams), (HttpVersion::Http2, Some(10)));
     assert_eq!(plan.workflows[0].executor.vus(), 80);
     assert_eq!(planned(&["--http2", "h"]).http.max_streams, None);
-    assert!(parsed(&["-p10", "h"]).unwrap_err().contains("--http2"));
+    assert!(refused(&["-p10", "h"]).contains("--http2"));
 }
 
 #[test]
@@ -128,11 +129,20 @@ fn impossible_values_are_refused_by_their_flag() {
         (&["-z10", "h"], "a duration needs a unit, write `10s` or `10ms`"),
         (&["-q0", "h"], "above zero"),
         (&["-mGET /", "h"], "`GET /` is not a method"),
-        (&["ws://h"], "`ws://` is not built"),
+        (&["-A", "ann:pw", "h"], "who asks (ab) is `-a`"),
         (&["-d1", "-Df", "h"], "cannot be used with"),
     ];
     for (flags, expected) in cases {
         let message = parsed(flags).expect_err(expected);
         assert!(message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn corrected_latencies_are_of_exactly_so_many_arrivals() {
+    for (requests, rate) in [(1, "3"), (100, "7"), (1_000, "100"), (10, "7/m"), (99_999, "30000")] {
+        let plan = planned(&["-n", &requests.to_string(), "-q", rate, "--latency-correction", "h"]);
+        let executor = &plan.workflows[0].executor;
+        assert_eq!((executor.is_open_loop(), executor.planned_items()), (true, Some(requests)));
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::shown::shown;
 use crate::api::{JobStats, JobView, WorkflowStats};
 use crate::bounded::BoundedVec;
-use crate::gate::stats::final_view;
+use crate::gate::stats;
 use crate::ids::WorkflowIx;
 use crate::limits::{ARCHIVE_BYTES_MAX, DURATION_MAX_SECS, WORKFLOWS_MAX};
 use crate::report::{JobResult, WorkflowResult};
@@ -66,19 +66,7 @@ impl Archive {
 
     /// The job as clients are shown it.
     pub fn view(&self) -> JobView {
-        let JobResult { job, name, status, reason, times, .. } = &*self.result;
-        JobView {
-            job: *job,
-            name: name.clone(),
-            status: *status,
-            reason: reason.clone(),
-            workflow_names: self.workflow_names(),
-            families: self.result.names.iter().map(|names| names.families.to_vec()).collect(),
-            workflows: self.result.result.workflows.iter().map(final_view).collect(),
-            position: None,
-            windows: Vec::new(),
-            times: *times,
-        }
+        stats::ended(&self.result)
     }
 
     /// What it measured, in windows of so many plan seconds.

@@ -177,7 +177,12 @@ impl Reports {
     /// A job as a client sees it.
     pub(super) fn view(&self, id: JobId, job: &Job, place: Option<Place>) -> JobView {
         let live = live::live(id, job, &self.sync);
-        let view = stats::view(id, job, &live, self.windows.newest(id));
+        let mut view = stats::view(id, job, &live, self.windows.newest(id));
+        for (at, worst) in self.worst(id) {
+            if let Some(outcome) = view.thresholds.get_mut(at) {
+                *outcome = worst;
+            }
+        }
         match place {
             Some(Place { position, reason }) => {
                 JobView { position: Some(position), reason, ..view }

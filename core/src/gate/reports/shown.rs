@@ -24,6 +24,7 @@ pub(super) fn shown(workflow: WorkflowIx, window: &Window, ended: Option<Duratio
         shards: window.shards,
         of: window.of,
         late: window.late,
+        vus: window.vus,
         lived: end_of(window, ended).saturating_sub(Duration::from_secs(window.from.into())),
         iterations: totals.iterations,
         dropped: totals.dropped,

@@ -67,6 +67,8 @@ struct Known {
     is_doubted: bool,
     /// Shards were late in what was heard last.
     is_late: bool,
+    /// VUs at work, by what was heard last while it ran.
+    vus: u32,
 }
 
 impl Known {
@@ -115,6 +117,7 @@ impl Timeline {
         let has_spilled = view.since < known.second || known.is_late;
         known.is_doubted |= known.term != term && has_spilled;
         known.term = term;
+        known.vus = view.vus;
         self.cutter.open(part, 0, (shards, 0));
         if view.second <= known.second {
             return;
@@ -208,7 +211,9 @@ impl Timeline {
         if window.shards < window.of {
             cx.count(Stat::WindowIncomplete);
         }
-        self.series.push(window);
+        let at_work = self.known.values().filter(|known| known.second > window.from);
+        let vus = at_work.map(|known| known.vus).fold(0, u32::saturating_add);
+        self.series.push(Window { vus, ..window });
         cx.count_many(Stat::WindowFolded, self.series.take_folded());
     }
 }

@@ -65,9 +65,10 @@ fn found(of: &Expression) -> Vec<CaptureFrom> {
     let pairs = before.zip(of.0.iter());
     let found = pairs.filter_map(|(before, term)| match (before, term) {
         (_, Term::Found(from)) => Some(from.clone()),
-        (Some(Term::Text(pattern)), Term::Call(Function::Matches | Function::Extract, _)) => {
-            Some(CaptureFrom::Regex(pattern.clone()))
-        }
+        (
+            Some(Term::Text(pattern)),
+            Term::Call(Function::Matches | Function::Extract | Function::RandomMatch, _),
+        ) => Some(CaptureFrom::Regex(pattern.clone())),
         _ => None,
     });
     found.collect()

@@ -12,6 +12,7 @@ mod ramping_arrival_rate;
 mod ramping_vus;
 mod shared_iterations;
 
+use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,7 @@ use super::check::At;
 use super::error::PlanError;
 use super::ramp::Ramp;
 use super::rate::{Rate, VuPool};
+use super::raw::span;
 use super::raw::{RawExecutor, RawWorkflow};
 use super::schedule::Schedule;
 use super::share::{PartShare, Share};
@@ -150,6 +152,22 @@ pub(super) fn lower(
             Executor::ExternallyControlled(Written::lower(raw, at)?)
         }
     })
+}
+
+/// The load that it asks for, as people say it: `up to 50 VUs for 5m`.
+impl fmt::Display for Executor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (vus, lasts) = (self.vus(), span::write(self.planned_duration()));
+        match (self.peak_rate(), self.planned_items()) {
+            (Some(Rate { count, unit }), Some(items)) => {
+                let unit = span::write(unit);
+                write!(f, "{items} arrivals in {lasts}, up to {count} per {unit}")
+            }
+            (None, Some(items)) => write!(f, "{items} iterations by {vus} VUs"),
+            (_, None) if self.has_turns() => write!(f, "up to {vus} VUs for {lasts}"),
+            (_, None) => write!(f, "{vus} VUs for {lasts}"),
+        }
+    }
 }
 
 impl Executor {

@@ -16,6 +16,8 @@ pub struct Changes {
     pub max_rps: Option<u64>,
     /// Without its thresholds.
     pub no_thresholds: bool,
+    /// No workflow waits for its `start_time`.
+    pub at_once: bool,
 }
 
 impl RawPlan {
@@ -28,6 +30,9 @@ impl RawPlan {
         let mut told = Vec::new();
         self.max_rps = changes.max_rps.or(self.max_rps);
         self.thresholds = self.thresholds.take().filter(|_| !changes.no_thresholds);
+        for (_, workflow) in self.workflows.iter_mut().flat_map(RawMap::iter_mut) {
+            workflow.start_time = workflow.start_time.filter(|_| !changes.at_once);
+        }
         if let Some(iterations) = changes.iterations {
             self.count(iterations, changes.vus);
         } else if let (Some(vus), Some(duration)) = (changes.vus, changes.duration) {

@@ -1,9 +1,10 @@
 //! `dns`, as k6 has it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How answers of the resolver are used.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RawDns {
     /// `5m`, or `inf`.
@@ -18,7 +19,7 @@ pub struct RawDns {
 }
 
 /// Which of several addresses is tried first.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "`AddressSelect` defines them")]
 pub enum RawSelect {
@@ -29,7 +30,7 @@ pub enum RawSelect {
 }
 
 /// Which addresses are used.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "`AddressPolicy` defines them")]
 pub enum RawPolicy {

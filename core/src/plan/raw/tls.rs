@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::de::{Deserialize, Deserializer, Error as _, IntoDeserializer, MapAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
@@ -9,7 +10,7 @@ use super::{RawNames, Unbuilt};
 use crate::plan::Pem;
 
 /// Names of versions.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize, JsonSchema)]
 #[allow(missing_docs, reason = "they say what they are")]
 pub enum RawTlsVersion {
     #[serde(rename = "ssl3.0")]
@@ -33,17 +34,22 @@ pub struct RawTlsVersions {
 }
 
 /// A client's certificate: paths, or the texts themselves.
-#[derive(Clone, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize, JsonSchema,
+)]
 #[serde(deny_unknown_fields, default)]
-#[allow(missing_docs, reason = "`TlsIdentity` defines them")]
 pub struct RawTlsAuth {
     /// Hosts that it is for, with `*.` for any below; all where there is none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub domains: Option<RawNames>,
+    /// The PEM file of the certificate and its chain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cert: Option<Pem>,
+    /// The PEM file of its key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<Pem>,
+    /// Refused, with what to write.
+    #[schemars(skip)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Unbuilt>,
 }

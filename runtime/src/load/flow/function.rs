@@ -17,6 +17,7 @@ use ring::{digest, hmac};
 use serde_json::value::RawValue;
 
 use super::look::regex;
+use super::pattern::Pattern;
 use super::template::{append_json, append_percent};
 use crate::summary::rfc3339;
 
@@ -25,6 +26,7 @@ const PATTERNS_MAX: usize = 64;
 
 thread_local! {
     static PATTERNS: RefCell<HashMap<Vec<u8>, Option<Regex>>> = RefCell::default();
+    static DRAWN: RefCell<HashMap<Vec<u8>, Option<Pattern>>> = RefCell::default();
 }
 
 /// What `random_string` consists of.
@@ -68,6 +70,7 @@ pub(in crate::load) fn call(
             _ => Value::Unknown,
         },
         Function::RandomString => random_text(whole(0).unwrap_or(0)),
+        Function::RandomMatch => random_match(text(0), draw),
         Function::Pick => picked(values, draw),
         Function::Member => member(&values[0], &values[1]),
         Function::Now => Value::of_number(since_1970().as_millis() as u64),
@@ -112,6 +115,7 @@ pub(super) fn is_pure(function: Function) -> bool {
         Function::Uuid
             | Function::Random
             | Function::RandomString
+            | Function::RandomMatch
             | Function::Pick
             | Function::Now
             | Function::Rfc3339
@@ -232,16 +236,29 @@ fn since_1970() -> Duration {
 /// What a pattern finds, or its first group. One that is none finds nothing; those that a plan
 /// writes out were tried before.
 fn found(text: &[u8], pattern: &[u8]) -> Option<Vec<u8>> {
-    PATTERNS.with_borrow_mut(|patterns| {
-        if patterns.len() >= PATTERNS_MAX && !patterns.contains_key(pattern) {
-            patterns.clear();
-        }
-        let compiled = patterns
-            .entry(pattern.to_vec())
-            .or_insert_with(|| regex(&String::from_utf8_lossy(pattern)).ok());
-        let groups = compiled.as_ref()?.captures(text)?;
+    PATTERNS.with_borrow_mut(|known| {
+        let groups = compiled(known, pattern, |text| regex(text).ok())?.captures(text)?;
         groups.get(1).or(groups.get(0)).map(|group| group.as_bytes().to_vec())
     })
+}
+
+fn random_match(pattern: &[u8], draw: impl Fn(u64) -> u64) -> Value {
+    let text = DRAWN.with_borrow_mut(|known| compiled(known, pattern, Pattern::new)?.drawn(draw));
+    text.map_or(Value::Unknown, Value::Text)
+}
+
+fn compiled<'a, T>(
+    known: &'a mut HashMap<Vec<u8>, Option<T>>,
+    pattern: &[u8],
+    compile: fn(&str) -> Option<T>,
+) -> Option<&'a T> {
+    if !known.contains_key(pattern) {
+        if known.len() >= PATTERNS_MAX {
+            known.clear();
+        }
+        known.insert(pattern.to_vec(), compile(&String::from_utf8_lossy(pattern)));
+    }
+    known.get(pattern)?.as_ref()
 }
 
 #[cfg(test)]

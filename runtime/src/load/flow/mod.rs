@@ -7,6 +7,7 @@ pub(super) mod function;
 pub(super) mod known;
 pub(super) mod link;
 pub(crate) mod look;
+mod pattern;
 pub(super) mod redirect;
 pub(super) mod secret;
 pub(super) mod sites;

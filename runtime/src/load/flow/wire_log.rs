@@ -5,12 +5,12 @@
 use hyperscale_core::plan::Workflow;
 
 use super::secret::{Secrets, hidden};
+use super::{Captured, Checked, FlowRequest, look};
+use crate::load::http::LOG as TARGET;
 use crate::load::http::exchange::Exchange;
 use crate::load::http::response::ResponseParser;
 use crate::load::session::HEAD as MESSAGE_HEAD;
-
-/// The name under which they are logged.
-pub const TARGET: &str = "hyperscale::http";
+use crate::summary::{Tone, duration_ms};
 
 /// So many bytes of a message are shown.
 const SHOWN_MAX: usize = 4096;
@@ -67,7 +67,45 @@ pub(in crate::load) fn said(
         }
         Err(failure) => format!("{}: {}", failure.class.name(), failure.cause.as_ref()),
     };
-    format!("{who} sent:\n{request}\nand got:\n{answer}")
+    let phases = [
+        ("connecting", exchange.connecting),
+        ("TLS", exchange.tls_handshaking),
+        ("sending", exchange.sending),
+        ("waiting", exchange.waiting),
+        ("receiving", exchange.receiving),
+    ];
+    let phases = phases.into_iter().filter(|(_, nanos)| *nanos > 0);
+    let phases =
+        phases.map(|(name, nanos)| format!("{name} {}", duration_ms((nanos / 1000) as f64 / 1e3)));
+    let phases = phases.collect::<Vec<_>>().join(", ");
+    format!("{who} sent:\n{}\n\nand got:\n{}\n\n{phases}", request.trim_end(), answer.trim_end())
+}
+
+/// What was made of a response, in lines that follow it: captures, checks, and why it failed.
+pub(in crate::load) fn judged(
+    request: &FlowRequest,
+    verdict: &Checked,
+    captured: &[Captured],
+    secrets: &Secrets,
+) -> String {
+    let mut text = String::new();
+    let mut tell = |is_good, line: String| {
+        text += &format!("\n{} {line}", if is_good { Tone::Good } else { Tone::Bad }.mark());
+    };
+    for (capture, _) in &request.captures {
+        let found = &captured[usize::from(capture.slot)];
+        let value = if found.is_known { shown(&found.text, secrets) } else { "nothing".to_owned() };
+        tell(found.is_known, format!("capture {}: {value}", look::place(&capture.from)));
+    }
+    for (check, outcome) in request.checks.iter().zip(&verdict.checks) {
+        let seen = shown(outcome.example.as_bytes(), secrets);
+        let joint = if seen.is_empty() { "" } else { ": " };
+        tell(outcome.failed == 0, format!("check {}{joint}{seen}", check.name));
+    }
+    if let Some(failure) = &verdict.failure {
+        tell(false, format!("{}: {}", failure.class.name(), failure.cause.as_ref()));
+    }
+    text
 }
 
 fn shown(bytes: &[u8], secrets: &Secrets) -> String {
@@ -82,5 +120,6 @@ fn shown(bytes: &[u8], secrets: &Secrets) -> String {
     let text: String = lines.collect();
     let more = bytes.len().saturating_sub(SHOWN_MAX);
     let more = if more > 0 { format!("\n.. and {more} bytes") } else { String::new() };
-    hidden(text, secrets) + &more
+    // What a target says must not steer a terminal.
+    hidden(text, secrets).replace(|c: char| c.is_control() && c != '\n' && c != '\t', ".") + &more
 }

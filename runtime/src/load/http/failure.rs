@@ -95,7 +95,9 @@ impl Failure {
 
 /// Files that this process may have open: the engine raises the soft limit to the hard one.
 pub fn open_files_max() -> u64 {
-    getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX)
+    // macOS calls the hard one unlimited, and is sure to grant only its `OPEN_MAX`.
+    let limit = getrlimit(Resource::Nofile);
+    limit.maximum.or(limit.current.map(|soft| soft.max(10_240))).unwrap_or(u64::MAX)
 }
 
 /// The same error, in words if it is the limit of open files.

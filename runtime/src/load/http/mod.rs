@@ -23,3 +23,6 @@ pub mod tls;
 mod trust;
 pub(in crate::load) mod tunnel;
 mod upload;
+
+/// The name under which connections, requests and responses are logged.
+pub const LOG: &str = "hyperscale::http";

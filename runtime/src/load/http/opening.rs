@@ -63,6 +63,7 @@ pub(in crate::load) async fn open(
     let secured = handshake.await;
     exchange.tls_handshaking = now_ns().saturating_sub(connected);
     let secured = secured.map_err(|error| tls::handshake_failure(&error))?;
+    tracing::trace!(target: super::LOG, "{}\n", tls::described(secured.get_ref().1));
     let stream = Stream::Tls(Box::new(secured));
     if route.version == HttpVersion::Http2 && !stream.agreed_on_http2() {
         let cause = "the target does not offer HTTP/2, which `http_version: 2` asks for";

@@ -9,6 +9,7 @@
 
 use std::error::Error as _;
 use std::io::{self, ErrorKind};
+use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -25,6 +26,7 @@ use rustls::{
     AlertDescription, CertificateError, CipherSuite, ClientConfig, ClientConnection, Error,
     RootCertStore, SupportedProtocolVersion,
 };
+use x509_parser::extensions::GeneralName;
 
 use super::failure::Failure;
 use super::trust::{self, Anything, Trust};
@@ -107,6 +109,38 @@ pub(in crate::load) fn certificate_ends(session: &ClientConnection) -> Option<i6
     let shown = session.peer_certificates()?.first()?;
     let (_, certificate) = x509_parser::parse_x509_certificate(shown).ok()?;
     Some(certificate.validity().not_after.timestamp())
+}
+
+/// What was agreed on, and the certificate that the target showed, for people.
+pub(super) fn described(session: &ClientConnection) -> String {
+    let version = session.protocol_version().and_then(|version| version.as_str());
+    let suite = session.negotiated_cipher_suite().and_then(|suite| suite.suite().as_str());
+    let spoken = session.alpn_protocol().and_then(|name| str::from_utf8(name).ok());
+    let agreed: Vec<&str> = [version, suite, spoken].into_iter().flatten().collect();
+    let agreed = format!("secured by {}", agreed.join(", ").replace("v1_", " 1."));
+    let shown = session.peer_certificates().and_then(<[_]>::first);
+    let Some(Ok((_, of))) = shown.map(|shown| x509_parser::parse_x509_certificate(shown)) else {
+        return agreed;
+    };
+    let names = of.subject_alternative_name().ok().flatten();
+    let names = names.iter().flat_map(|names| &names.value.general_names);
+    let names = names.filter_map(|name| match name {
+        GeneralName::DNSName(name) => Some((*name).to_owned()),
+        GeneralName::IPAddress(bytes) => {
+            let old = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
+            let address = old.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from));
+            address.ok().map(|address| address.to_string())
+        }
+        _ => None,
+    });
+    let lines = [
+        agreed,
+        format!("certificate of {}", of.subject()),
+        format!("  for {}", names.collect::<Vec<_>>().join(", ")),
+        format!("  issued by {}", of.issuer()),
+        format!("  valid until {}", of.validity().not_after),
+    ];
+    lines.map(|line| line.replace(char::is_control, ".")).join("\n")
 }
 
 /// Whether the certificates of a plan can be used; the field and the reason if not.

@@ -46,7 +46,7 @@ pub(super) struct Browser {
     pub(super) asked: Option<Asked>,
     /// `user:password` for a challenge, if the step has them.
     pub(super) credentials: Vec<u8>,
-    /// What is to be said of the last request, if it has failed.
+    /// What is to be said of the last request, once it is judged.
     said: String,
     /// What the last request asked for whose response gives links.
     pub(super) path: Vec<u8>,
@@ -142,6 +142,7 @@ impl Browser {
                 return Answer { exchange, lost, site, due };
             };
             run.on_exchange(self.of, &exchange, &Checked::default(), due.take());
+            self.on_judged(run, "", true);
             left = left.saturating_sub(exchange.ended.saturating_sub(started));
             started = run.permitted().await;
             if !next.keeps_body {
@@ -191,7 +192,6 @@ impl Browser {
                     let said = method.map(|method| method.shown((bytes, head)));
                     let (said, secrets) = (said.as_deref().unwrap_or(bytes), &run.flow.secrets);
                     self.said = wire_log::said(&who, said, &exchange, response, secrets);
-                    self.tell_all(run);
                 }
                 return exchange;
             }
@@ -210,13 +210,6 @@ impl Browser {
     ) {
         let who = wire_log::who(&run.slice.workflow, self.vu, ordinal);
         self.said = wire_log::said(&who, said, exchange, response, &run.flow.secrets);
-        self.tell_all(run);
-    }
-
-    fn tell_all(&mut self, run: &Run) {
-        if run.flow.told == Wanted::All {
-            wire_log::tell(&std::mem::take(&mut self.said));
-        }
     }
 
     /// A request with its cookies, for a host.
@@ -278,10 +271,10 @@ impl Browser {
         })
     }
 
-    /// The last request has failed, or was not what a check asked for.
-    pub(super) fn on_failure(&mut self) {
-        if !self.said.is_empty() {
-            wire_log::tell(&std::mem::take(&mut self.said));
+    /// Logs the last request with what was made of it, if somebody wants to read such a one.
+    pub(super) fn on_judged(&self, run: &Run, judged: &str, is_good: bool) {
+        if run.flow.told == Wanted::All || run.flow.told == Wanted::Failed && !is_good {
+            wire_log::tell(&format!("{}{judged}", self.said));
         }
     }
 

@@ -12,6 +12,7 @@
 //!
 //! It opens no connection and knows no HTTP: `user` does.
 
+#[cfg_attr(not(target_os = "linux"), path = "coarse_alarm.rs")]
 mod alarm;
 mod browser;
 pub(super) mod cap;

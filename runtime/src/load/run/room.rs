@@ -56,7 +56,7 @@ impl Drop for Claim {
 impl Room {
     /// What there is now, with so many addresses for connections to come from.
     pub(in crate::load) fn measure(sources: u64) -> Arc<Self> {
-        let open = std::fs::read_dir("/proc/self/fd").map_or(0, Iterator::count);
+        let open = std::fs::read_dir("/dev/fd").map_or(0, Iterator::count);
         Arc::new(Self { own: open as u64, sources, claims: Mutex::default() })
     }
 

@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::{OptionFuture, join, join_all};
 use hyperscale_core::plan::{Http, Way};
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use super::Run;
 use crate::boot;
 use crate::load::flow::Flow;
+use crate::load::http::LOG;
 use crate::load::http::addresses::Addresses;
 use crate::load::http::route::Route;
 use crate::load::http::target::{Target, TargetError};
@@ -105,7 +106,12 @@ async fn found(site: &Target, http: &Http) -> Result<Found, TargetError> {
     let proxy = http.proxy.as_ref().filter(|proxy| proxy.is_for(&site.host));
     let proxy = proxy.map(|proxy| Target::parse(&proxy.url)).transpose()?;
     let asked = proxy.as_ref().unwrap_or(site);
+    let began = Instant::now();
     let all: Vec<IpAddr> = asked.resolve().await?.iter().map(SocketAddr::ip).collect();
+    if asked.host.parse::<IpAddr>().is_err() {
+        let (host, took) = (&asked.host, began.elapsed());
+        tracing::trace!(target: LOG, "{host} is {all:?}, resolved in {took:.2?}\n");
+    }
     let (all, equal) = names.policy.order(&all);
     if all.is_empty() {
         let reason = "it has no address that the plan's `dns.policy` allows".to_owned();

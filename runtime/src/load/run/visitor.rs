@@ -137,8 +137,10 @@ impl Visitor {
             verdict.ask(request, &known, &run.flow.secrets);
         }
         self.memory.last.passed = verdict.checks_failed == 0;
-        if has_failed || !self.memory.last.passed {
-            self.browser.on_failure();
+        if run.flow.told != Wanted::Nothing {
+            let judged =
+                wire_log::judged(request, &verdict, &self.memory.captured, &run.flow.secrets);
+            self.browser.on_judged(run, &judged, !has_failed && self.memory.last.passed);
         }
         self.browser.forget_response(site);
         self.channel.iter_mut().for_each(|channel| channel.forget_response());

@@ -1,19 +1,24 @@
 //! The command line's arguments.
 
+mod bench;
+mod shown;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, Parser, Subcommand};
 use hyperscale_core::ids::DiskId;
 use hyperscale_core::limits::RATE_PER_SECOND_MAX;
 use hyperscale_core::plan::raw::{Changes, RawDuration};
 use hyperscale_runtime::load::sources::Sources;
 use hyperscale_runtime::plan_text::{Environment, Given};
 
-use crate::commands::bench::{self, Address};
+use crate::daemon::SIGNALS;
 use crate::exit;
-use crate::log::Format;
+use crate::log::{Format, HttpDebug};
+pub(crate) use bench::{Bench, Connection, Request};
+pub(crate) use shown::{Compare, Report, Shown, SummaryMode};
 
 /// A distributed load tester. To begin: hyperscale bench http://localhost:8080/
 #[derive(Parser, Debug)]
@@ -22,10 +27,10 @@ pub(crate) struct Cli {
     /// What to do.
     #[command(subcommand)]
     pub(crate) command: Command,
-    /// Never color the output; NO_COLOR does the same
+    /// Never color the output; NO_COLOR and CLICOLOR=0 do the same
     #[arg(long, global = true)]
     pub(crate) no_color: bool,
-    /// Shape of log lines on standard error; RUST_LOG chooses them (default: warn)
+    /// Shape of log lines on standard error; RUST_LOG chooses them (default: warn, of nodes info)
     #[arg(long, global = true, value_enum, default_value_t)]
     pub(crate) log_format: Format,
 }
@@ -34,10 +39,18 @@ pub(crate) struct Cli {
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
     /// Load one URL and print what it bore; no plan, no set-up
-    #[command(after_help = BENCH_EXAMPLES)]
+    #[command(after_help = bench::EXAMPLES)]
     Bench(Box<Bench>),
+    /// Send one request and show it: address, TLS, certificate, response, phases
+    Ping(Box<Request>),
+    /// Write a commented plan to begin with
+    New {
+        /// Where to; - is standard output
+        #[arg(default_value = "plan.yaml")]
+        plan: PathBuf,
+    },
     /// Run a plan in this process: gate, manager and worker in one
-    Run(Run),
+    Run(Box<Run>),
     /// Check a plan and say where it is wrong
     Validate {
         /// The plan, YAML or JSON; - is standard input
@@ -45,6 +58,12 @@ pub(crate) enum Command {
         #[command(flatten)]
         said: Said,
     },
+    /// Say what changed from some runs to others, and whether noise explains it
+    Compare(Compare),
+    /// Write the HTML report of a job, or of an exported summary
+    Report(Report),
+    /// Say what this machine lacks for making load, and what mends it
+    Doctor,
     /// Give a plan to a cluster
     Submit(Submit),
     /// Show one job, or all
@@ -69,6 +88,8 @@ pub(crate) enum Command {
         json: bool,
         #[command(flatten)]
         remote: Remote,
+        #[command(flatten)]
+        shown: Shown,
     },
     /// End a job
     Cancel {
@@ -102,6 +123,8 @@ pub(crate) enum Command {
         json: bool,
         #[command(flatten)]
         remote: Remote,
+        #[command(flatten)]
+        shown: Shown,
     },
     /// Say why a job's parts run where they do
     Explain(Explain),
@@ -123,6 +146,21 @@ pub(crate) enum Command {
         #[command(flatten)]
         remote: Remote,
     },
+    /// Be a gate: take jobs over HTTP and place them in datacenters
+    #[command(after_help = SIGNALS)]
+    Gate(Node),
+    /// Be a manager: schedule the jobs of one datacenter on its workers
+    #[command(after_help = SIGNALS)]
+    Manager(Node),
+    /// Be a worker: make load
+    #[command(after_help = SIGNALS)]
+    Worker(Node),
+    /// Print the JSON Schema of plans, for editors
+    Schema,
+    /// Print completions for a shell
+    Completions { shell: clap_complete::Shell },
+    /// Write manual pages into a folder
+    Man { folder: PathBuf },
 }
 
 /// What is asked about one job.
@@ -194,73 +232,14 @@ fn disk(text: &str) -> Result<DiskId, String> {
     number.map(DiskId::new).map_err(|_| "not a disk like d17".to_owned())
 }
 
-const BENCH_EXAMPLES: &str = "Examples:
-  hyperscale bench localhost:8080                     200 requests over 50 connections
-  hyperscale bench -c 100 -z 30s http://host/items    as many as 100 connections get in 30 s
-  hyperscale bench -q 500 -z 1m http://host/items     500 a second, however slow the answers are
-  hyperscale bench -d '{\"a\":1}' -T application/json http://host/items
-  hyperscale bench --http2 -c 8 -p 10 https://host/   80 at a time over 8 connections
-  hyperscale bench --plan http://host/ > plan.yaml    the same as a plan, to go on from";
-
 #[derive(Args, Debug)]
-pub(crate) struct Bench {
-    /// Where to: host:port/path; http:// may be left out
-    pub(crate) url: Address,
-    /// Connections that are open at once [default: 50]
-    #[arg(short = 'c', value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-    pub(crate) connections: Option<u32>,
-    /// How many requests, exactly: 200, 10k, 1m [default: 200]
-    #[arg(short = 'n', value_name = "N", value_parser = bench::count)]
-    pub(crate) requests: Option<u64>,
-    /// For how long, in place of -n: 30s, 5m
-    #[arg(short = 'z', value_name = "TIME", value_parser = bench::span)]
-    pub(crate) duration: Option<String>,
-    /// Requests a second over all connections, however slow the answers are; for 10s unless -z.
-    /// With -n, at most so many
-    #[arg(short = 'q', value_name = "RATE", value_parser = bench::rate)]
-    pub(crate) rate: Option<String>,
-    /// Method [default: GET, with a body POST]
-    #[arg(short = 'm', value_name = "METHOD", value_parser = method)]
-    pub(crate) method: Option<String>,
-    /// Header, 'Name: value'; repeat it for more
-    #[arg(short = 'H', value_name = "HEADER")]
-    pub(crate) headers: Vec<String>,
-    /// Body
-    #[arg(short = 'd', value_name = "TEXT")]
-    pub(crate) body: Option<String>,
-    /// Body from a file
-    #[arg(short = 'D', value_name = "FILE", conflicts_with = "body")]
-    pub(crate) body_file: Option<PathBuf>,
-    /// Content-Type of the body
-    #[arg(short = 'T', value_name = "TYPE")]
-    pub(crate) content_type: Option<String>,
-    /// When a request has failed for want of an answer: 500ms, 10s [default: 60s]
-    #[arg(short = 't', value_name = "TIME", value_parser = bench::timeout)]
-    pub(crate) timeout: Option<String>,
-    /// Accept any certificate of an https:// host
+pub(crate) struct Node {
+    /// The node's TOML file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Check the file, start nothing
     #[arg(long)]
-    pub(crate) insecure: bool,
-    /// Speak HTTP/2, without TLS from the first byte on
-    #[arg(long)]
-    pub(crate) http2: bool,
-    /// Requests at a time on each connection, with --http2 [default: 1]
-    #[arg(short = 'p', value_name = "N", requires = "http2")]
-    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
-    pub(crate) parallel: Option<u16>,
-    /// Print the plan that does the same, and load nothing
-    #[arg(long)]
-    pub(crate) plan: bool,
-    /// No progress, only the summary
-    #[arg(long)]
-    pub(crate) quiet: bool,
-    #[command(flatten)]
-    pub(crate) local: Local,
-}
-
-fn method(text: &str) -> Result<String, String> {
-    let is_word = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphabetic());
-    let wrong = || format!("`{text}` is not a method like GET or POST");
-    is_word.then(|| text.to_ascii_uppercase()).ok_or_else(wrong)
+    pub(crate) validate_config: bool,
 }
 
 #[derive(Args, Debug)]
@@ -273,6 +252,10 @@ pub(crate) struct Run {
     /// Print the load over time and what it needs of this machine, and send nothing
     #[arg(long)]
     pub(crate) dry_run: bool,
+    /// Do one iteration of every workflow, show every request and response with its captures and
+    /// checks, and judge no thresholds; exit code 1 if anything failed
+    #[arg(long, conflicts_with_all = ["dry_run", "http_debug", "vus", "duration", "iterations"])]
+    pub(crate) once: bool,
     /// Log every request and response on standard error, without secrets; =failed: those that
     /// failed, and those of which a check did
     #[arg(long, value_name = "WHICH", num_args = 0..=1, require_equals = true)]
@@ -280,6 +263,8 @@ pub(crate) struct Run {
     pub(crate) http_debug: Option<HttpDebug>,
     #[command(flatten)]
     pub(crate) said: Said,
+    #[command(flatten)]
+    pub(crate) shown: Shown,
     #[command(flatten)]
     pub(crate) local: Local,
 }
@@ -322,7 +307,7 @@ impl From<&Said> for Given {
                 given: said.env.iter().cloned().collect(),
                 of_process: true,
             },
-            changes: Changes { vus, duration, iterations, max_rps, no_thresholds },
+            changes: Changes { vus, duration, iterations, max_rps, no_thresholds, at_once: false },
         }
     }
 }
@@ -331,21 +316,10 @@ fn max_rps() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(..=RATE_PER_SECOND_MAX)
 }
 
-/// Which requests are logged.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum HttpDebug {
-    /// Every one.
-    All,
-    /// Those that failed, and those of which a check did.
-    Failed,
-}
-
 /// How load is made in this process, and what is kept of it.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
+#[command(next_help_heading = "This process")]
 pub(crate) struct Local {
-    /// Write the summary as JSON
-    #[arg(long, value_name = "FILE")]
-    pub(crate) summary_export: Option<PathBuf>,
     /// Keep the nodes' state here; a temporary folder that is removed otherwise
     #[arg(long, value_name = "DIR")]
     pub(crate) state_dir: Option<PathBuf>,
@@ -387,6 +361,8 @@ pub(crate) struct Submit {
     pub(crate) said: Said,
     #[command(flatten)]
     pub(crate) remote: Remote,
+    #[command(flatten)]
+    pub(crate) shown: Shown,
 }
 
 #[derive(Args, Clone, Debug)]

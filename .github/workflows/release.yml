@@ -1,0 +1,40 @@
+# A tag `v*` becomes a draft of a release, with binaries for x86-64 and arm64.
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: read
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        # The oldest there are: a binary needs a C library no older than the one it was built with.
+        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+    runs-on: ${{ matrix.runner }}
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup default 1.95
+      - run: cargo run --release --locked -- run bins/examples/quickstart.yaml
+      - run: .ci/package "$RUNNER_TEMP"
+      - uses: actions/upload-artifact@v5
+        with:
+          name: ${{ matrix.runner }}
+          path: ${{ runner.temp }}/hyperscale-*.tar.gz
+
+  publish:
+    needs: build
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v6
+        with:
+          merge-multiple: true
+      - run: |
+          sha256sum hyperscale-*.tar.gz >SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --generate-notes hyperscale-*.tar.gz SHA256SUMS
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}

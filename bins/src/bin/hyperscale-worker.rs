@@ -1,7 +1,0 @@
-//! A worker: generates load.
-
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    hyperscale::daemon::worker()
-}
