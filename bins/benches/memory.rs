@@ -15,7 +15,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use nginx::{Nginx, PLAIN, SECURE};
+use nginx::{PLAIN, SECURE, SECURE_HTTP2, Server};
 
 /// Of an idle VU, bytes, from two numbers of them.
 const FEW: u64 = 1_000;
@@ -66,8 +66,8 @@ fn plan(url: &str, options: &str, vus: u64, seconds: u64, flow: &str) -> String 
 fn main() {
     let seconds = std::env::args().find_map(|arg| arg.parse().ok()).unwrap_or(120);
     let folder = tempfile::tempdir().unwrap();
-    let _nginx = Nginx::start(folder.path());
-    for (name, url) in [("plain", PLAIN), ("TLS", SECURE)] {
+    let _nginx = Server::nginx(folder.path());
+    for (name, url) in [("plain", PLAIN), ("TLS", SECURE), ("HTTP/2", SECURE_HTTP2)] {
         let idle = [FEW, MANY].map(|vus| {
             let flow = "{get: /}, {think: 60s}";
             let load = Load::start(folder.path(), &plan(url, "", vus, 20, flow));

@@ -1,5 +1,6 @@
 //! What a request costs against other load generators, measured in turn on the same minute:
-//! `cargo bench -p hyperscale --bench peers -- [PAIRS] [SECONDS]` (20 pairs of 3 s).
+//! `cargo bench -p hyperscale --bench peers -- [PAIRS] [SECONDS] [A PART OF A NAME]` (20 pairs of
+//! 3 s, of every figure).
 //!
 //! nginx answers on the first core, pinned; every generator has the second, pinned, and 64
 //! connections. A figure is processor time per request, user and system, of the whole process; the
@@ -8,13 +9,16 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+mod echo;
 mod nginx;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
-use nginx::{Nginx, PLAIN, SECURE, SECURE_HTTP2};
+use nginx::{PLAIN, SECURE, SECURE_HTTP2, Server};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_hyperscale");
 
 /// User and system time of all children that have ended, in seconds.
 fn spent() -> f64 {
@@ -46,8 +50,9 @@ fn after(said: &str, label: &str) -> Option<f64> {
     digits.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
+/// Requests that failed may have cost less.
 fn ours(said: &str) -> Option<f64> {
-    after(said, "\n    http_reqs..")
+    after(said, "_reqs ").filter(|_| said.contains("without errors"))
 }
 
 /// The number before `requests in`.
@@ -76,18 +81,10 @@ struct Figure {
 }
 
 fn figures(folder: &Path, seconds: u64) -> Vec<Figure> {
-    let words = |text: String| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
-    let program = env!("CARGO_BIN_EXE_hyperscale");
     let bench =
-        |rest: &str| words(format!("{program} bench --quiet --cores 1 -z {seconds}s {rest}"));
+        |rest: &str| words(format!("{PROGRAM} bench --quiet --cores 1 -z {seconds}s {rest}"));
     let plan = |name: &str, options: &str, step: &str| {
-        let path: PathBuf = folder.join(name);
-        let text = format!(
-            "{options}\ninsecure_skip_tls_verify: true\nworkflows:\n  w: {{executor: constant-vus, \
-             vus: 64, duration: {seconds}s, flow: [{step}]}}\n"
-        );
-        fs::write(&path, text).unwrap();
-        words(format!("{program} run --quiet --cores 1 {}", path.display()))
+        run(&folder.join(name), seconds, options, &format!("flow: [{step}]"))
     };
     let wrk_of = |url: &str| words(format!("wrk -t1 -c64 -d{seconds}s {url}"));
     let read = "{get: /, expect: {body: ok}, capture: {id: $.id}}";
@@ -138,16 +135,72 @@ fn figures(folder: &Path, seconds: u64) -> Vec<Figure> {
     ]
 }
 
+/// gRPC beside our own HTTP/2 on the same path, and WebSockets beside `echo`.
+fn protocols(folder: &Path, seconds: u64) -> [Figure; 2] {
+    let proto = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/carts.proto");
+    let options = format!("base_url: {SECURE_HTTP2}");
+    let call = "flow: [{grpc: shop.Carts/Add, json: {user_id: 7}}]";
+    let say =
+        format!("on_start: [{{websocket: /}}], flow: [{{send: {}, receive: true}}]", echo::SAID);
+    let itself = std::env::current_exe().unwrap();
+    [
+        Figure {
+            name: "grpc, our http/2",
+            ours: run(
+                &folder.join("grpc.yaml"),
+                seconds,
+                &format!("{options}\nproto: {proto}"),
+                call,
+            ),
+            peer: run(&folder.join("h2.yaml"), seconds, &options, "flow: [{get: /shop.Carts/Add}]"),
+            count: ours,
+        },
+        Figure {
+            name: "websocket, tungstenite",
+            ours: run(
+                &folder.join("ws.yaml"),
+                seconds,
+                &format!("base_url: ws://{}", echo::ADDRESS),
+                &say,
+            ),
+            peer: words(format!("{} echo-client 1 {seconds}", itself.display())),
+            count: |said| after(said, ""),
+        },
+    ]
+}
+
+/// Writes a plan for 64 VUs; the command that runs it.
+fn run(path: &Path, seconds: u64, options: &str, steps: &str) -> Vec<String> {
+    let text = format!(
+        "{options}\ninsecure_skip_tls_verify: true\nworkflows:\n  w: {{executor: constant-vus, \
+         vus: 64, duration: {seconds}s, {steps}}}\n"
+    );
+    fs::write(path, text).unwrap();
+    words(format!("{PROGRAM} run --quiet --cores 1 {}", path.display()))
+}
+
+fn words(text: String) -> Vec<String> {
+    text.split(' ').map(str::to_owned).collect()
+}
+
 fn main() {
     let mut numbers = std::env::args().filter_map(|arg| arg.parse::<u64>().ok());
     let (pairs, seconds) = (numbers.next().unwrap_or(20), numbers.next().unwrap_or(3));
+    let wanted = std::env::args().skip(1).find(|arg| arg.starts_with(char::is_alphabetic));
+    let wanted = match wanted.as_deref() {
+        Some("echo-server") => return echo::serve(),
+        Some("echo-client") => return echo::ask(seconds),
+        wanted => wanted.unwrap_or_default(),
+    };
+    let _echo = Server::start(std::env::current_exe().unwrap(), &["echo-server".as_ref()]);
     let folder = tempfile::tempdir().unwrap();
-    let _nginx = Nginx::start(folder.path());
+    let _nginx = Server::nginx(folder.path());
     println!(
         "{:<30} {:>9} {:>9} {:>7}  95 % of {pairs} pairs",
         "µs/request", "ours", "peer", "ratio"
     );
-    for figure in figures(folder.path(), seconds) {
+    let all = figures(folder.path(), seconds).into_iter().chain(protocols(folder.path(), seconds));
+    for figure in all.filter(|figure| figure.name.contains(wanted)) {
         let Figure { name, count, .. } = figure;
         let [own, peer] = [&figure.ours, &figure.peer]
             .map(|words| words.iter().map(String::as_str).collect::<Vec<_>>());

@@ -1,9 +1,9 @@
-//! What is made of a job that has ended: its summary, a comparison, files. Whatever can fail of that
+//! What is made of a job that has ended: its summary, a comparison, files. What can fail of that
 //! is tried before any load starts.
 
 use hyperscale_runtime::compare::Comparison;
 use hyperscale_runtime::report;
-use hyperscale_runtime::summary::{Requests, Sheet, Summary, Tone};
+use hyperscale_runtime::summary::{Sheet, Summary, Tone};
 
 use crate::args::{Shown, SummaryMode};
 use crate::exit::Exit;
@@ -19,8 +19,7 @@ pub(crate) struct Closing {
     export: Option<Export>,
     report: Option<Export>,
     baseline: Vec<Summary>,
-    /// How this command shows single requests that failed, if it can.
-    debug: Option<&'static str>,
+    advice: Vec<&'static str>,
 }
 
 impl Closing {
@@ -39,13 +38,13 @@ impl Closing {
             baseline: export::read(&shown.baseline)?,
             export: shown.summary_export.as_deref().map(Export::open).transpose()?,
             report: shown.report.as_deref().map(Export::open).transpose()?,
-            debug: None,
+            advice: Vec::new(),
         })
     }
 
-    /// The same, which advises this where requests failed.
-    pub(crate) fn advising(self, debug: &'static str) -> Self {
-        Self { debug: Some(debug), ..self }
+    /// The same, with what only this command knows to advise.
+    pub(crate) fn advising<const N: usize>(self, advice: [Option<&'static str>; N]) -> Self {
+        Self { advice: advice.into_iter().flatten().collect(), ..self }
     }
 
     /// The same, which prints in another way.
@@ -86,10 +85,7 @@ impl Closing {
 
     /// What to look at next.
     fn advice(&self, summary: &Summary) -> String {
-        let results = &summary.results;
-        let has_failed = Requests::among(&results.metrics).any(|of| of.failed > 0)
-            || results.checks.results.iter().any(|check| check.fails > 0);
-        let lacks = results.errors.iter().any(|failed| failed.error == "generator");
+        let lacks = summary.results.errors.iter().any(|failed| failed.error == "generator");
         let report = match &self.report {
             Some(file) => format!("Charts and all metrics: {}", file.path().display()),
             None => "All metrics: --summary full. Charts: --report FILE.html".to_owned(),
@@ -97,8 +93,7 @@ impl Closing {
         let doctor = lacks.then_some("What this machine lacks: hyperscale doctor");
         let mut sheet = Sheet::new(false);
         sheet.gap();
-        for line in [doctor, self.debug.filter(|_| has_failed), Some(&report)].into_iter().flatten()
-        {
+        for line in doctor.iter().chain(&self.advice).chain([&&*report]) {
             sheet.line(Tone::Plain, line);
         }
         sheet.into_text()

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::Path;
 
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
-use hyperscale_core::plan::Plan;
+use hyperscale_core::plan::{Plan, Step, Word};
 use hyperscale_runtime::plan_text::{self, Attached, Given, Opened, TextError};
 
 use crate::exit::Exit;
@@ -65,6 +65,12 @@ impl PlanFile {
                 "note: `{name}` has {rows} rows for up to {vus} VUs: some have the same row"
             ));
         }
+        for workflow in plan.workflows.iter().filter(|workflow| workflow.holds_sessions()) {
+            let mut steps = workflow.repeated().iter().filter_map(Step::request);
+            if let Some(step) = steps.find(|step| step.talk.word() == Some(Word::Open)) {
+                output::note(&format!("note: `{}` closes what `on_start` opened", step.name));
+            }
+        }
         let text = plan_text::to_json(&raw).map_err(|error| Failure::new(Exit::Invalid, error))?;
         Ok(Self { plan, text, files })
     }
@@ -92,7 +98,9 @@ fn annotated(error: &TextError) -> Option<String> {
     let (at, line) = (error.position?, error.quote.as_deref()?);
     let column = line.char_indices().nth(at.column.saturating_sub(1) as usize);
     let from = column.map_or(line.len(), |(from, _)| from);
-    let word = line[from..].split([' ', ',']).next()?.trim_end_matches([':', '}', ']']);
+    let word = line[from..].split([' ', ',']).next()?;
+    let word =
+        if word.contains(['{', '[']) { word } else { word.trim_end_matches([':', '}', ']']) };
     let caret = AnnotationKind::Primary.span(from..from + word.len());
     let quote = Snippet::source(line).path(&error.source).line_start(at.line as usize);
     let told = Level::ERROR

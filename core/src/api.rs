@@ -214,9 +214,9 @@ pub struct JobView {
     pub workflow_names: Vec<String>,
     /// Of each of them, the names of its steps and whose numbers they have.
     pub steps: Vec<Vec<(String, Family)>>,
-    /// How they stand by the newest live view, which decides nothing; at the end, how they came out.
+    /// How they stand by the newest live view, which decides nothing; at last, how they came out.
     pub thresholds: Vec<ThresholdOutcome>,
-    /// When its load is expected to be over, in job time.
+    /// When its load is expected to be over, in job time; zero while nothing tells.
     pub ends: Duration,
     /// The newest live view.
     pub workflows: Vec<WorkflowView>,

@@ -17,7 +17,7 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 #[derive(Args, Debug)]
 pub(crate) struct Bench {
-    /// Connections that are open at once [default: 50]
+    /// Connections that are open at once [default: 50, and up to 1000 if -q needs them]
     #[arg(short = 'c', value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) connections: Option<u32>,
     /// How many requests, exactly: 200, 10k, 1m [default: 200]
@@ -102,7 +102,8 @@ pub(crate) struct Request {
     #[arg(short = 't', value_name = "TIME", value_parser = bench::timeout)]
     pub(crate) timeout: Option<String>,
     /// How many redirects are followed, each a request of its own
-    #[arg(short = 'r', long, value_name = "N", default_value = "0", value_parser = bench::redirects)]
+    #[arg(short = 'r', long, value_name = "N", default_value = "0")]
+    #[arg(value_parser = bench::redirects)]
     pub(crate) redirect: u8,
     #[command(flatten)]
     pub(crate) connection: Connection,

@@ -28,6 +28,8 @@ const REQUESTS: u64 = 200;
 const STOP: &str = "    graceful_stop: 0s\n";
 /// Connections unless `-c` says how many.
 const CONNECTIONS: u32 = 50;
+/// The same for a rate, once answers are so slow that those are all busy.
+const CONNECTIONS_MAX: u32 = 1_000;
 
 /// The plan as YAML.
 ///
@@ -90,11 +92,12 @@ fn executor(args: &Bench) -> Result<String, Failure> {
     }
     if let Some(rate) = args.rate.as_ref().filter(|_| !is_capped(args)) {
         let counted = args.requests.map(|requests| lasting(requests, rate)).transpose()?;
+        let most = connections.max(if args.connections.is_some() { 0 } else { CONNECTIONS_MAX });
         let stop = if counted.is_some() { "" } else { stop };
         let span = counted.as_deref().or(args.duration.as_deref()).unwrap_or(SPAN);
         return Ok(format!(
             "    executor: constant-arrival-rate\n    rate: {rate}\n    duration: {span}\n    \
-             pre_allocated_vus: {connections}\n{stop}"
+             pre_allocated_vus: {connections}\n    max_vus: {most}\n{stop}"
         ));
     }
     if let Some(span) = &args.duration {

@@ -113,7 +113,7 @@ mod tests {
         let mut sheet = Sheet::new(false);
         tell(&mut sheet, findings(root.path(), 1024, Some(28_232)));
         let text = sheet.into_text();
-        for said in ["? open files: 1024", "✓ local ports", "? clock source: hpet", "- CPU gov"] {
+        for said in ["! open files: 1024", "✓ local ports", "! clock source: hpet", "- CPU gov"] {
             assert!(text.contains(said), "{said}: {text}");
         }
         assert_eq!(text.matches("sudo").count(), 2, "{text}");

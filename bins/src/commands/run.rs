@@ -14,7 +14,7 @@ use hyperscale_runtime::api::{self, view};
 use hyperscale_runtime::boot;
 use hyperscale_runtime::calls::{CallError, Gate};
 use hyperscale_runtime::plan_text::Given;
-use hyperscale_runtime::summary::{COLUMNS, Summary, Tone, folded};
+use hyperscale_runtime::summary::{COLUMNS, Requests, Summary, Tone, count_of, folded};
 use tokio::net::TcpListener;
 use tokio::sync::{broadcast, oneshot};
 
@@ -44,14 +44,13 @@ pub(super) async fn plan(args: &args::Run, color: bool) -> Result<Exit, Failure>
     let file = PlanFile::read(&args.plan, &given)?;
     let known = hyperscale_runtime::load::check_secrets(&file.plan);
     known.map_err(|message| Failure::new(Exit::Invalid, message))?;
-    let mut closing = Closing::prepare(&args.shown, color)?;
-    let mut extent = args.shown.extent(args.quiet || args.once);
-    if args.once || args.http_debug.is_some() {
-        extent = extent.min(Extent::Lines);
-    } else {
-        closing = closing.advising("Requests that fail, with their answers: --http-debug=failed");
-    }
+    let closing = Closing::prepare(&args.shown, color)?;
+    let is_told = args.once || args.http_debug.is_some();
+    let most = if is_told { Extent::Lines } else { Extent::Screen };
+    let extent = args.shown.extent(args.quiet || args.once).min(most);
     let (summary, exit) = run(file, &args.local, Live::new(extent, color)).await?;
+    let advice = "Requests that fail, with their answers: --http-debug=failed";
+    let closing = closing.advising([(has_failures(&summary) && !is_told).then_some(advice)]);
     closing.close(&summary, if args.once { strictly(&summary, exit) } else { exit })
 }
 
@@ -61,7 +60,13 @@ pub(super) async fn bench(args: &args::Bench, color: bool) -> Result<Exit, Failu
     let closing = Closing::prepare(&args.shown, color)?;
     let live = Live::new(args.shown.extent(args.quiet), color);
     let (summary, exit) = run(file, &args.local, live).await?;
-    closing.advising("One request with its answer: hyperscale ping URL").close(&summary, exit)
+    let open = count_of(&summary.results.metrics, "http_reqs_interrupted");
+    let advice = [
+        has_failures(&summary).then_some("One request with its answer: hyperscale ping URL"),
+        (open > 0 && !args.waits)
+            .then_some("What was open at the end has no time: -w waits for it"),
+    ];
+    closing.advising(advice).close(&summary, exit)
 }
 
 /// `ping URL`: by the same engine as load, so that it fails where load would.
@@ -73,6 +78,11 @@ pub(super) async fn ping(args: &args::Request) -> Result<Exit, Failure> {
         return Err(Failure::other(summary.reason));
     }
     Ok(strictly(&summary, exit))
+}
+
+fn has_failures(summary: &Summary) -> bool {
+    Requests::among(&summary.results.metrics).any(|of| of.failed > 0)
+        || summary.results.checks.results.iter().any(|check| check.fails > 0)
 }
 
 /// Whoever tries a single iteration has no thresholds, and means that all of it must be good.

@@ -52,7 +52,7 @@ impl Board {
         let times = running(&job).map(|of| began(of) + of.plan_time);
         // Between workflows, and before one has measured anything, only the clock tells.
         self.on_time(now);
-        if let Some(said) = times.reduce(f64::max).filter(|said| is_new || *said >= self.elapsed) {
+        if let Some(said) = times.reduce(f64::max).filter(|said| *said >= self.elapsed - 0.5) {
             (self.heard, self.elapsed) = (Some((said, now)), said);
         }
         let saturated = job.workflows.iter().map(|of| of.saturated_seconds).sum();
@@ -81,7 +81,7 @@ impl Board {
         match ends - self.elapsed {
             left if left > 0.0 => (self.elapsed / ends, format!("{} left", seconds(left.ceil()))),
             // Nothing is known yet of how fast counted iterations go.
-            _ if ends < 1.0 => (0.0, "starting".to_owned()),
+            _ if ends < 1.0 => (0.0, format!("{} so far", seconds(self.elapsed.floor()))),
             _ => (1.0, "ending".to_owned()),
         }
     }
@@ -94,6 +94,13 @@ impl Board {
         let heard = running(job).filter_map(|of| Some(self.windows(of).last()?.0));
         if let Some(silent) = heard.map(|at| self.elapsed - at).find(|of| *of > SILENT_AFTER) {
             all.push(format!("no news for {}", seconds(silent.round())));
+        }
+        let quiet = running(job).filter(|of| of.vus > 0).map(|of| {
+            let last = self.windows(of).filter(|(_, window)| window.requests > 0).last();
+            of.measured_until - last.map_or(began(of), |(at, _)| at)
+        });
+        if let Some(quiet) = quiet.reduce(f64::min).filter(|quiet| *quiet > SILENT_AFTER) {
+            all.push(format!("no request ended in {}", seconds(quiet.round())));
         }
         let windows = running(job).filter_map(|of| of.window.as_ref());
         let missing: u32 = windows.map(|window| window.of.saturating_sub(window.shards)).sum();

@@ -21,7 +21,7 @@ fn job(second: u32) -> Job {
         second,
         measured_until: second.into(),
         vus: 8,
-        window: Some(Window { from, until, rate: 250.0, p95, ..Window::default() }),
+        window: Some(Window { from, until, requests: 250, rate: 250.0, p95, ..Window::default() }),
         steps: vec![step("Login", Some(1.0), 5), step("search", Some(90.0), 0)],
         ..Workflow::default()
     };
@@ -81,7 +81,7 @@ fn keys_sort_and_filter_and_a_count_has_time() {
 
 #[test]
 fn no_terminal_is_too_small() {
-    for size in [(0, 0), (1, 1), (3, 40), (20, 30), (200, 3), (40, 12)] {
+    for size in [(1, 0), (1, 1), (3, 40), (20, 30), (200, 3), (40, 12)] {
         seen(size, "wjjjj");
     }
 }

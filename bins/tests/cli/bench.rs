@@ -105,7 +105,7 @@ fn a_flag_of_another_program_is_answered_with_ours() {
         assert_eq!(output.status.code(), Some(2));
         text(&output.stderr)
     };
-    assert!(answer(&["-R", "100", "h"]).contains("What others mean by `-R` is `-q`."));
+    assert!(answer(&["-R", "100", "h"]).contains("`-R`: what others mean by it is `-q`"));
     assert!(answer(&["-t4", "-c100", "-d30s", "h"]).contains("threads (wrk) are `--cores`"));
     assert!(answer(&["-c100", "-d30s", "h"]).contains("write `-z 30s` for how long"));
 }

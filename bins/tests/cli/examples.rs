@@ -15,7 +15,7 @@ fn every_question_of_the_table_is_answered_by_a_plan_that_runs() {
     assert_eq!(names.len(), 12);
     for name in names {
         let mut command = hyperscale(&["run", "-q", "--summary", "compact", name]);
-        command.envs([("DURATION", "1s"), ("STAGES", "1s:50"), ("REGIONS", "1")]);
+        command.envs([("DURATION", "1s"), ("STAGES", "1s:50")]);
         let output = command.env_remove("BASE_URL").current_dir(FOLDER).output().unwrap();
         let said = text(&output.stdout) + &text(&output.stderr);
         assert!(output.status.success() && said.starts_with("\n  ✓ "), "{name}: {said}");

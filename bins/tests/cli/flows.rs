@@ -184,7 +184,7 @@ workflows:
     assert!(text(&output.stderr).contains("set `HYPERSCALE_SECRET_TOKEN`"));
     let output = hyperscale(&["validate", path]).output().unwrap();
     let missing = "`HOST` has no value, give it one with `-e HOST=VALUE`";
-    assert!(text(&output.stderr).contains(missing), "{}", text(&output.stderr));
+    assert!(in_one_line(&output.stderr).contains(missing), "{}", text(&output.stderr));
     let args = ["run", "-e", &host, "-e", odd, "--duration", "5s", path];
     let output = hyperscale(&args).output().unwrap();
     let steady = ["validate", "-e", &host, "-e", odd, "--vus", "1", "--duration", "5s", path];
@@ -245,7 +245,7 @@ fn what_is_wrong_with_a_flow_is_said_with_its_place() {
         let plan =
             format!("base_url: demo\nworkflows:\n  w:\n    executor: per-vu-iterations\n{flow}");
         let output = run(&plan);
-        let said = text(&output.stderr);
+        let said = in_one_line(&output.stderr);
         assert_eq!(output.status.code(), Some(104), "{said}");
         assert!(said.contains(message), "{step}: {said}");
     }
@@ -499,4 +499,11 @@ fn any_plan_can_be_run_once() {
     let mut paths: Vec<_> = server.requests().into_iter().map(|one| one.path).collect();
     paths.sort();
     assert_eq!(paths, ["/a", "/b"]);
+}
+
+/// What is wrong with a plan, without its line: `place: reason, fix`.
+fn in_one_line(error: &[u8]) -> String {
+    let error = text(error);
+    let part = |lead| error.lines().find_map(|line| line.trim().strip_prefix(lead)).unwrap_or("");
+    format!("{}: {}, {}", part("--> "), part("error: "), part("= help: "))
 }

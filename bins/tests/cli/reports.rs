@@ -16,7 +16,7 @@ fn the_timeline_of_a_report_has_every_request_and_no_token() {
     let workflow = hyperscale_runtime::report::read(&page).unwrap().results.workflows.remove(0);
     let requests: u64 = workflow.windows.iter().map(|window| window.requests).sum();
     assert_eq!((requests, workflow.windows[0].vus), (server.requests().len() as u64, 3));
-    assert!(page.contains("3 VUs for 2s500ms") && !page.contains("hunter2"));
+    assert!(page.contains("3 VUs for 2500ms") && !page.contains("hunter2"));
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn over_http_2_nothing_is_lost_when_connections_end() {
 fn benched(nginx: &Nginx, host: &str, flags: &[&str]) -> (String, u64) {
     let before = nginx.requests();
     let output = Command::new(env!("CARGO_BIN_EXE_hyperscale"))
-        .args(["bench", "--quiet", "-n", "100", "-c", "4"])
+        .args(["bench", "--quiet", "--summary", "full", "-n", "100", "-c", "4"])
         .args(flags)
         .arg(format!("https://{host}:{}/", nginx.tls_port))
         .output()

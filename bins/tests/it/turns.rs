@@ -37,7 +37,7 @@ fn workflows_in_turn_are_rated_and_seen_in_turn() {
     let output = run.stdin(Stdio::null()).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(99), "{text}");
-    assert!(text.contains("- 'count>0' not run"), "{text}");
+    assert!(text.contains("count>0: not run"), "{text}");
 
     let told: Value = serde_json::from_str(&fs::read_to_string(&export).unwrap()).unwrap();
     let results = &told["results"];

@@ -98,9 +98,10 @@ fn expected_end(plan: &Plan, live: &[WorkflowView]) -> Duration {
         let by_speed = by_speed.map(|takes| takes.min(workflow.executor.planned_duration()));
         let goes_on = view.is_none_or(|view| !view.status.is_terminal());
         let expected = workflow.planned_span().or(by_speed).filter(|_| goes_on);
-        (workflow.name.as_str(), expected.unwrap_or_default().max(ran))
+        let is_unknown = goes_on && !ran.is_zero() && expected.is_none();
+        (!is_unknown).then(|| (workflow.name.as_str(), expected.unwrap_or_default().max(ran)))
     });
-    let takes: BTreeMap<&str, Duration> = takes.collect();
+    let Some(takes) = takes.collect::<Option<BTreeMap<_, _>>>() else { return Duration::ZERO };
     let ends = plan.ends(|of| takes.get(of.name.as_str()).copied().unwrap_or_default());
     ends.into_iter().max().unwrap_or_default()
 }

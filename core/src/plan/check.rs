@@ -158,7 +158,15 @@ fn gate_loss(raw: Option<RawGateLoss>) -> OnGateLoss {
 }
 
 fn required<'a, T>(value: Option<&'a T>, name: &str, at: &At<'_>) -> Result<&'a T, PlanError> {
-    value.ok_or_else(|| at.error(format_args!("`{name}` is missing")))
+    let example = match name {
+        "executor" => Some("constant-vus"),
+        "duration" => Some("30s"),
+        "rate" => Some("100/s"),
+        "flow" => Some("[{get: /}]"),
+        _ => None,
+    };
+    let hint = || example.map(|value| format!("add `{name}: {value}`"));
+    value.ok_or_else(|| PlanError { hint: hint(), ..at.error(format_args!("`{name}` is missing")) })
 }
 
 fn refuse_unbuilt(at: &At<'_>, fields: &[(&str, Option<Unbuilt>)]) -> Result<(), PlanError> {

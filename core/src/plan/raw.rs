@@ -246,7 +246,7 @@ pub struct RawWorkflow {
     /// How long open iterations may go on at the end. Default: `30s`.
     #[serde(skip_serializing_if = "Option::is_none", alias = "gracefulStop")]
     pub graceful_stop: Option<RawDuration>,
-    /// Which of your jobs goes first when several wait. Default: `normal`.
+    /// Which of your jobs goes first when several wait. Default: `auto`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub priority: Option<RawPriority>,
     /// How often it goes on after failures of workers. Default: `3`.

@@ -8,8 +8,8 @@ use statrs::distribution::{ContinuousCDF as _, Normal, StudentsT};
 pub struct Interval {
     /// What was seen.
     pub estimate: f64,
-    /// The true one is between these; `None` where nothing tells how samples vary.
-    pub bounds: Option<[f64; 2]>,
+    /// The true one is between these.
+    pub bounds: [f64; 2],
 }
 
 impl Interval {
@@ -20,23 +20,23 @@ impl Interval {
         let sizes = [before.len() as f64, after.len() as f64];
         let error = deviation(&[before, after]).max(least) * (1. / sizes[0] + 1. / sizes[1]).sqrt();
         let t = StudentsT::new(0.0, 1.0, sizes[0] + sizes[1] - 2.0).ok();
-        let margin = t.map(|t| t.inverse_cdf(1.0 - alarm / 2.0) * error);
+        let margin = t.map_or(f64::INFINITY, |t| t.inverse_cdf(1.0 - alarm / 2.0) * error);
         Self::around(mean(after) - mean(before), margin)
     }
 
-    /// The same of one sample a side, whose deviation is known from elsewhere, or is not.
-    pub(super) fn of_two(before: f64, after: f64, deviation: Option<f64>, alarm: f64) -> Self {
+    /// The same of one sample a side, whose deviation is known from elsewhere.
+    pub(super) fn of_two(before: f64, after: f64, deviation: f64, alarm: f64) -> Self {
         let z = Normal::standard().inverse_cdf(1.0 - alarm / 2.0);
-        Self::around(after - before, deviation.map(|of| z * of * std::f64::consts::SQRT_2))
+        Self::around(after - before, z * deviation * std::f64::consts::SQRT_2)
     }
 
     /// On another scale; `scale` keeps the order.
     pub(super) fn map(self, scale: fn(f64) -> f64) -> Self {
-        Self { estimate: scale(self.estimate), bounds: self.bounds.map(|both| both.map(scale)) }
+        Self { estimate: scale(self.estimate), bounds: self.bounds.map(scale) }
     }
 
-    fn around(estimate: f64, margin: Option<f64>) -> Self {
-        Self { estimate, bounds: margin.map(|margin| [estimate - margin, estimate + margin]) }
+    fn around(estimate: f64, margin: f64) -> Self {
+        Self { estimate, bounds: [estimate - margin, estimate + margin] }
     }
 }
 
@@ -63,7 +63,7 @@ mod tests {
     fn the_interval_is_that_of_the_textbooks() {
         let before = [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0];
         let after = [1.9, 0.8, 1.1, 0.1, -0.1, 4.4, 5.5, 1.6, 4.6, 3.4];
-        let [low, high] = Interval::of_samples(&before, &after, 0.0, 0.05).bounds.unwrap();
+        let [low, high] = Interval::of_samples(&before, &after, 0.0, 0.05).bounds;
         assert_eq!(format!("{low:.4} {high:.4}"), "-0.2039 3.3639");
     }
 }

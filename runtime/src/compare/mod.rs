@@ -16,15 +16,15 @@ use hyperscale_core::plan::Family;
 use serde::Serialize;
 
 use crate::api::stats::Window;
-use crate::summary::{Requests, Summary, Workflow};
+use crate::summary::{Requests, Summary};
 pub use interval::Interval;
 
 /// The chance that equal things are called different by a figure of the whole job,
 const ALARM_OF_TOTALS: f64 = 0.02;
 /// and by one of a step.
 const ALARM_OF_STEPS: f64 = 0.005;
-/// Runs are taken to vary by at least this share: a rate that the plan fixes repeats to a millionth,
-/// and nobody cares for the seventh digit.
+/// Runs are taken to vary by at least this share: a rate that the plan fixes repeats to a
+/// millionth, and nobody cares for the seventh digit.
 const SPREAD_MIN: f64 = 0.005;
 /// The same where there is one run a side, and nothing but its own seconds tells how runs vary.
 const SINGLE_SPREAD_MIN: f64 = 0.1;
@@ -109,7 +109,9 @@ impl Comparison {
                     |figure: Figure| (family.named(figure.metric()), Subject::Job(family), figure);
                 totals.extend(Figure::ALL.map(of));
             }
-            for (workflow, step, _) in first.steps().filter(|_| first.steps().nth(1).is_some()) {
+            // Steps have no windows, so a single run says nothing of how they vary.
+            let has_steps = first.steps().count() > 1 && before.len() + after.len() > 2;
+            for (workflow, step, _) in first.steps().filter(|_| has_steps) {
                 let subject = Subject::Step { workflow: &workflow.name, step: &step.name };
                 let of = |figure| (first.name_of(workflow, step), subject, figure);
                 steps.extend([Figure::Failed, Figure::Med, Figure::P95].map(of));
@@ -146,22 +148,25 @@ impl Row {
             _ => SPREAD_MIN,
         };
         let delta = if is_single {
-            let spread = runs()
-                .try_fold(least, |most, run| Some(subject.spread_within(run, figure)?.max(most)));
-            Interval::of_two(before[0], after[0], spread, alarm)
+            let spreads = runs().map(|run| spread_within(run, figure).unwrap_or(figure.spread()));
+            Interval::of_two(before[0], after[0], spreads.fold(least, f64::max), alarm)
         } else {
             Interval::of_samples(&before, &after, least, alarm)
         };
         let change = match delta.bounds {
-            Some([low, high]) if low > 0.0 || high < 0.0 => {
-                if (low > 0.0) == (figure == Figure::Rate) { Change::Better } else { Change::Worse }
+            [low, high] if low > 0.0 || high < 0.0 => {
+                if (low > 0.0) == (figure == Figure::Rate) {
+                    Change::Better
+                } else {
+                    Change::Worse
+                }
             }
             _ if is_single => Change::CannotTell,
             _ => Change::Noise,
         };
         let means = [&before, &after].map(|side| interval::mean(side));
         let (means, delta) = match figure {
-            Figure::Failed => (means, delta),
+            Figure::Failed => (means, delta.map(|points| points.clamp(-1.0, 1.0))),
             _ => (means.map(f64::exp), delta.map(f64::exp_m1)),
         };
         let is_step = matches!(subject, Subject::Step { .. });
@@ -177,6 +182,16 @@ impl Figure {
             Self::Rate => "http_reqs",
             Self::Failed => "http_req_failed",
             Self::Med | Self::P95 | Self::P99 => "http_req_duration",
+        }
+    }
+
+    /// How much runs are taken to vary that are too short to tell: only a disaster is beyond that,
+    /// such as a median of three times as much, or a tenth more of the requests failing.
+    const fn spread(self) -> f64 {
+        match self {
+            Self::Failed => 0.025,
+            Self::Rate | Self::Med => 0.27,
+            Self::P95 | Self::P99 => 1.0,
         }
     }
 
@@ -216,21 +231,16 @@ impl Subject<'_> {
             }
         }
     }
+}
 
-    /// How much a figure varies from window to window, in the workflow where it does most.
-    fn spread_within(self, run: &Summary, figure: Figure) -> Option<f64> {
-        let is_own = |of: &&Workflow| match self {
-            Self::Job(_) => true,
-            Self::Step { workflow, .. } => of.name == workflow,
-        };
-        let spreads = run.results.workflows.iter().filter(is_own).filter_map(|workflow| {
-            let whole =
-                workflow.windows.iter().filter(|of| f64::from(of.until) <= workflow.duration);
-            let values: Vec<f64> = whole.filter_map(|window| figure.of_window(window)).collect();
-            (values.len() >= WINDOWS_MIN).then(|| interval::deviation(&[&values]))
-        });
-        spreads.reduce(f64::max)
-    }
+/// How much a figure varies from window to window, in the workflow where it does most.
+fn spread_within(run: &Summary, figure: Figure) -> Option<f64> {
+    let spreads = run.results.workflows.iter().filter_map(|workflow| {
+        let whole = workflow.windows.iter().filter(|of| f64::from(of.until) <= workflow.duration);
+        let values: Vec<f64> = whole.filter_map(|window| figure.of_window(window)).collect();
+        (values.len() >= WINDOWS_MIN).then(|| interval::deviation(&[&values]))
+    });
+    spreads.reduce(f64::max)
 }
 
 /// How much the share of failures varies between runs of such a size by chance alone.

@@ -70,6 +70,7 @@ fn one_run_a_side_tells_only_what_is_beyond_its_own_seconds() {
     assert_eq!(compared(2.0, &[5.0; 6]), Change::Worse);
     assert_eq!(compared(2.0, &[5.0, 9.0, 3.0, 8.0, 4.0, 5.0]), Change::CannotTell);
     assert_eq!(compared(2.0, &[]), Change::CannotTell);
+    assert_eq!(compared(5.0, &[]), Change::Worse);
 }
 
 #[test]

@@ -71,7 +71,7 @@ impl Row {
             ..999.0 => format!("{:+.0}", share * 100.0),
             _ => "+∞".to_owned(),
         };
-        let within = self.delta.bounds.map(|both| both.map(signed).join("..") + unit);
+        let within = self.delta.bounds.map(signed).join("..") + unit;
         let is = match self.change {
             Change::Noise => "noise",
             Change::CannotTell => "unclear",
@@ -80,7 +80,7 @@ impl Row {
         };
         let ([before, after], delta) = (self.means.map(shown), signed(self.delta.estimate) + unit);
         let name = format!("{}{figure}", self.name);
-        [name, before, after, delta, within.unwrap_or_default(), is.to_owned()]
+        [name, before, after, delta, within, is.to_owned()]
     }
 }
 

@@ -7,6 +7,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use hyperscale_core::plan::nearest;
+
 use super::error::Refusal;
 use super::tree::{Node, Value};
 
@@ -20,6 +22,21 @@ pub struct Environment {
 }
 
 const OPENING: &str = "${env.";
+
+impl Environment {
+    /// What was said and has no place in a plan, in words: mistyped, it leaves a default in force.
+    pub(super) fn unused(&self, text: &str) -> Vec<String> {
+        let holes = text.split(OPENING).skip(1);
+        let used: Vec<_> =
+            holes.filter_map(|of| Some(of.split(['}', ':']).next()?.trim())).collect();
+        let told = self.given.keys().filter(|name| !used.contains(&name.as_str())).map(|name| {
+            let near =
+                nearest(name, used.iter().copied()).map(|of| format!("; did you mean `{of}`?"));
+            format!("`-e {name}` changes nothing: no `${{env.{name}}}`{}", near.unwrap_or_default())
+        });
+        told.collect()
+    }
+}
 
 /// Fills in every value of a plan.
 ///
@@ -95,6 +112,13 @@ fn filled(text: &str, find: &impl Fn(&str) -> Option<String>) -> Result<String, 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_that_nothing_reads_is_told() {
+        let given = ["BASEURL", "N"].map(|name| (name.to_owned(), String::new())).into();
+        let told = Environment { given, of_process: false }.unused("${env.BASE_URL:-a} ${env.N}");
+        assert!(matches!(&told[..], [one] if one.ends_with("mean `BASE_URL`?")), "{told:?}");
+    }
 
     #[test]
     fn names_are_filled_in_and_escaped_ones_are_not() {

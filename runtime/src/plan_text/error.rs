@@ -118,6 +118,9 @@ fn k6(name: &str) -> Option<&'static str> {
         "hosts" => "they stand at the top of the plan",
         "break" => "a loop ends with its condition: `while: not done`",
         "sleep" | "wait_time" | "think_time" => "a pause is a step of its own: `think: 1s..3s`",
+        "steps" => "the steps stand in a workflow's `flow`",
+        "users" | "threads" | "concurrency" => "a workflow has `vus`",
+        "status" | "assert" => "write `expect: {status: 200}`",
         "tasks" => "the steps stand in `flow`, where `choose` takes one of several by its `weight`",
         "recycle" | "stop_thread" | "share_mode" => {
             "`order: unique` uses each row once, and ends when there is none left"
@@ -126,7 +129,7 @@ fn k6(name: &str) -> Option<&'static str> {
         "on_start" | "on_stop" => "it stands beside the workflow's `flow`",
         "setup" | "teardown" | "data" | "thresholds" => "it stands at the top of the plan",
         "params" => "`headers` and `timeout` are fields of the step",
-        "vus" | "duration" | "iterations" | "stages" | "executor" | "flow" | "steps" => {
+        "vus" | "duration" | "iterations" | "stages" | "executor" | "flow" => {
             "it belongs to a workflow: `workflows: {main: {executor: constant-vus, ..}}`"
         }
         "requests" | "http" => "requests are steps of the workflow's `flow`: `- get: /path`",
@@ -146,6 +149,9 @@ impl serde::de::Error for Refusal {
     fn unknown_field(name: &str, expected: &'static [&'static str]) -> Self {
         let refusal = Self::unknown("field", name, expected);
         let all = || match expected.len() {
+            _ if expected.contains(&"base64") => {
+                "write `json: {..}`, or `{file: a.bin}`".to_owned()
+            }
             ..=LISTED_MAX => format!("expected one of `{}`", expected.join("`, `")),
             _ => "`hyperscale new` writes a plan with the usual fields".to_owned(),
         };

@@ -110,7 +110,8 @@ pub fn open(path: &Path, given: &Given) -> Result<Opened, TextError> {
         read.map_err(|error| TextError::new(&source, None, format!("cannot be read: {error}")))?;
     let mut raw = parse_within(&given.environment, &text, &source)?;
     let changed = raw.change(&given.changes);
-    let notes = changed.map_err(|message| TextError::new(&source, None, message))?;
+    let mut notes = changed.map_err(|message| TextError::new(&source, None, message))?;
+    notes.extend(given.environment.unused(&text));
     if raw.name.is_none() && !is_stdin {
         raw.name = path.file_stem().map(|stem| stem.to_string_lossy().into_owned());
     }

@@ -43,7 +43,7 @@ pub(super) fn inline(raw: &mut RawPlan, folder: &Path) -> Result<(), PlanError> 
             let error = wrong("proto", format!("{url} does not say what it has: {why}"));
             error.with_hint("name a `.proto` file")
         };
-        let files = reflection::ask(url, &plan.http, &services).map_err(refused)?;
+        let files = reflection::ask(url, &plan, &services).map_err(refused)?;
         pool.add_file_descriptor_protos(files).map_err(|error| refused(error.to_string()))?;
     }
     for name in sets {

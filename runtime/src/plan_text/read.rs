@@ -133,7 +133,7 @@ impl<'de> Deserializer<'de> for &'de Node<'_> {
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Refusal> {
         match &self.value {
             Value::List(items) => self.list(items, visitor),
-            _ => self.refused("expected a list"),
+            _ => Err(Refusal::at(self.at, "expected a list").with_hint("write `[..]` around it")),
         }
     }
 
@@ -141,7 +141,8 @@ impl<'de> Deserializer<'de> for &'de Node<'_> {
         match &self.value {
             Value::Map(entries) => self.map(entries, visitor),
             _ if self.is_null() => self.map(&[], visitor),
-            _ => self.refused("expected a map, of names and their values"),
+            _ => Err(Refusal::at(self.at, "expected a map, of names and their values")
+                .with_hint("like `{name: value}`")),
         }
     }
 

@@ -53,7 +53,7 @@ pub(super) fn read(text: &str) -> Result<Node<'_>, Refusal> {
     };
     let mut tree = Tree::default();
     for parsed in Parser::new_from_str_with_options(text, options) {
-        let (event, span) = parsed.map_err(|error| unreadable(&error))?;
+        let (event, span) = parsed.map_err(|error| unreadable(&error, text))?;
         tree.on_event(event, position(&span.start))?;
     }
     let nothing =
@@ -61,12 +61,30 @@ pub(super) fn read(text: &str) -> Result<Node<'_>, Refusal> {
     Ok(tree.root.unwrap_or_else(nothing))
 }
 
-fn unreadable(error: &ScanError) -> Refusal {
+fn unreadable(error: &ScanError, text: &str) -> Refusal {
     let message = match error.kind() {
         ErrorKind::RecursionLimitExceeded => too_deep(),
         kind => kind.to_string(),
     };
-    Refusal::at(position(error.marker()), message)
+    let at = position(error.marker());
+    let mut lines = (1..).zip(text.lines()).skip_while(|(line, _)| *line < at.line).take(2);
+    // The parser finds a tab as it looks for the end of the value in the line before.
+    let is_tabbed = |(_, line): &(u64, &str)| line.trim_start_matches(' ').starts_with('\t');
+    if let Some((line, _)) = lines.clone().find(is_tabbed).filter(|_| message.contains("tab")) {
+        return Refusal::at(Position { line, column: 1 }, "a tab indents").with_hint("use spaces");
+    }
+    let line = lines.next().map_or("", |(_, line)| line);
+    let hint = match message.as_str() {
+        _ if line.split_once("${").is_some_and(|(before, _)| before.contains(['{', '['])) => {
+            "within `{..}` and `[..]` a value with `${..}` needs quotes"
+        }
+        said if said.starts_with("simple key") => "write `name: value`, with a space",
+        said if said.starts_with("mapping values") => {
+            "indent it as its neighbours, or quote a value that has `: ` in it"
+        }
+        _ => return Refusal::at(at, message),
+    };
+    Refusal::at(at, message).with_hint(hint)
 }
 
 fn too_deep() -> String {

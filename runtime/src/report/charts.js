@@ -11,9 +11,10 @@
   const digits = (value) => String(Number(value.toPrecision(4)));
   const count = (value) => (value >= 1e4 ? `${digits(value / 1e3)}k` : digits(value));
   const duration = (ms) => (ms >= 1e3 ? `${digits(ms / 1e3)}s` : `${digits(ms)}ms`);
-  const clock = (s) => (s < 60 ? `${digits(s)}s` : `${Math.floor(s / 60)}m${s % 60 ? `${digits(s % 60)}s` : ""}`);
+  const minutes = (s) => `${Math.floor(s / 60)}m${s % 60 ? `${s % 60}s` : ""}`;
+  const clock = (s) => (s < 60 ? `${digits(s)}s` : minutes(Math.round(s)));
   const percentile = (nines) => `${Number((100 - 100 / 10 ** nines).toFixed(3))}%`;
-  const told = (format) => (_, value) => (value == null ? "" : format(value));
+  const told = (format) => (_, value) => (value == null ? "–" : format(value));
 
   const axis = (format, more) => ({
     stroke: GREY,
@@ -53,7 +54,6 @@
       stroke: COLORS[nth % COLORS.length],
       dash: nth < COLORS.length ? [] : [6, 4],
       width: 2,
-      paths: x.paths,
       points: { show: false },
       value: told(format),
     }));
@@ -70,7 +70,7 @@
     plots.push(new uPlot(options, uPlot.join(lines.map(columns)), place));
   }
 
-  // A window is a stair as wide as its time, so the last one needs a point at its end.
+  // A window is a stair as wide as its time: two points, or a gap if it has no value.
   function stairs(workflow, label, value) {
     // Workflows that start together share their points, and the cursor shows them all.
     const at = (second) => Math.round(workflow.start * 10) / 10 + second;
@@ -78,8 +78,8 @@
     // What ended in the few milliseconds after the last whole second makes no rate.
     const windows = workflow.windows.filter((one, nth) => nth === 0 || end(one) - one.from > 0.25);
     const point = (one, second) => [at(second), value(one, end(one) - one.from)];
-    const last = windows.at(-1);
-    return { label, points: [...windows.map((one) => point(one, one.from)), point(last, end(last))] };
+    const stair = (one) => [point(one, one.from), point(one, end(one) - 1e-6)];
+    return { label, points: windows.flatMap(stair) };
   }
 
   function bands(workflows) {
@@ -109,7 +109,6 @@
       label: "time",
       format: clock,
       incrs: [0.001, 0.01, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 14400, 86400],
-      paths: uPlot.paths.stepped({ align: 1 }),
       bands: bands(workflows),
       width,
     };

@@ -1,7 +1,7 @@
 //! A summary as one HTML file that needs no network.
 //!
-//! Every figure is in the markup, so it reads without scripts, aloud and on paper; `charts.js` draws
-//! the same figures once more with uPlot (`uplot/`, 1.6.32, as published). The file has the summary
+//! Every figure is in the markup, so it reads without scripts, aloud and on paper; `charts.js`
+//! draws them once more with uPlot (`uplot/`, 1.6.32, as published). The file has the summary
 //! itself in it, so that a report can be the baseline of a later one.
 //!
 //! Of the plan it has load, targets and the names of steps. Headers, bodies and rows stay out: they
@@ -46,6 +46,7 @@ pub fn html(summary: &Summary, comparison: Option<&Comparison>) -> String {
     let sections = || sections.iter().filter_map(|(title, body)| Some((title, body.as_ref()?)));
     // In JSON a `<` is in a string, where it may be escaped; as it is, it could end the script.
     let data = serde_json::to_string(summary).unwrap_or_default().replace('<', "\\u003c");
+    let ended = summary.config.times.ended_at.as_ref();
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -62,7 +63,7 @@ pub fn html(summary: &Summary, comparison: Option<&Comparison>) -> String {
                     p.verdict.(class(tone)) { (tone.mark()) " " (headline) }
                     p.aside {
                         (summary.byline())
-                        @if let Some(at) = &summary.config.times.started_at { ", started " (at) }
+                        ", " (ended.unwrap_or(&summary.metadata.generated_at))
                     }
                     @for warning in summary.warnings() { p.doubtful { (warning) } }
                     @for of in Requests::among(&summary.results.metrics) { (tiles(&of)) }
@@ -71,7 +72,9 @@ pub fn html(summary: &Summary, comparison: Option<&Comparison>) -> String {
                     @for (title, _) in sections() { a href={ "#" (title) } { (title) } }
                 }
                 main {
-                    @for (title, body) in sections() { section id=(title) { h2 { (title) } (body) } }
+                    @for (title, body) in sections() {
+                        section id=(title) { h2 { (title) } (body) }
+                    }
                 }
                 (PreEscaped([DATA, &data, END].concat()))
                 script { (PreEscaped(SCRIPT)) }
@@ -148,6 +151,7 @@ fn percentiles(summary: &Summary) -> Option<Markup> {
     let table = tables::percentiles(summary)?;
     Some(html! {
         (chart("spread", "Duration by percentile, from the merged histograms of all workers"))
+        p.aside { "A latency is of the first request of an arrival, from when it was due." }
         details { summary { "As a table" } (table) }
     })
 }

@@ -14,7 +14,7 @@ const NUMBERS: &str = "numbers";
 
 pub(super) fn thresholds(summary: &Summary) -> Option<Markup> {
     let rows = summary.results.thresholds.iter().map(|one| {
-        let name = format!("{} {}", one.tone().mark(), one.metric);
+        let name = format!("{} {}", one.mark(), one.metric);
         let miss = summary.miss(one).unwrap_or_default();
         (one.tone(), [name, one.expression.clone(), one.reading(), miss])
     });

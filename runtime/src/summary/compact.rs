@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use super::document::{CheckResult, Failed, Summary, Trend};
 use super::format::{bytes, duration_ms, percent};
 use super::metrics::OWN;
-use super::requests::{Requests, count_of};
+use super::requests::{Requests, count_of, trend_of};
 use super::sheet::{Sheet, Tone, fitted};
 use super::text::{remarks, values};
 
@@ -47,7 +47,8 @@ fn thresholds(summary: &Summary, sheet: &mut Sheet) {
     let all = summary.results.thresholds.iter();
     let (held, others): (Vec<_>, Vec<_>) = all.partition(|one| one.ok == Some(true));
     let tell = |sheet: &mut Sheet, one: &&super::Threshold| {
-        sheet.marked(one.tone(), &format!("{} {}: {}", one.metric, one.expression, one.reading()));
+        let (mark, reading) = (one.mark(), one.reading());
+        sheet.line(one.tone(), &format!("{mark} {} {}: {reading}", one.metric, one.expression));
         if let Some(miss) = summary.miss(one) {
             sheet.line(Tone::Plain, &format!("    {miss}"));
         }
@@ -60,6 +61,7 @@ fn figures(summary: &Summary, sheet: &mut Sheet) {
     let metrics = &summary.results.metrics;
     let mut row =
         |name: &str, text: &str| sheet.line(Tone::Plain, &format!("{name:LABEL$} {text}"));
+    let is_single = summary.steps().count() == 1;
     for of in Requests::among(metrics) {
         let named = |name| of.family.named(name);
         let open = match count_of(metrics, &named("http_reqs_interrupted")) {
@@ -74,12 +76,26 @@ fn figures(summary: &Summary, sheet: &mut Sheet) {
         let (share, statuses) = (percent(of.failed_share()), statuses.collect::<String>());
         row(&named("http_req_failed"), &format!("{share}{statuses}"));
         of.duration.iter().for_each(|trend| row(&named("http_req_duration"), &times(trend)));
-        of.latency.iter().for_each(|trend| row(&named("http_req_latency"), &times(trend)));
+        // Latencies are of first requests only: beside the times of several steps they mislead.
+        if let Some(trend) = of.duration.filter(|_| is_single) {
+            let [min, avg, p90, far] =
+                [trend.min, trend.avg, trend.p90, trend.p999].map(duration_ms);
+            row("", &format!("min={min}  avg={avg}  p(90)={p90}  p(99.9)={far}"));
+            of.latency.iter().for_each(|trend| row(&named("http_req_latency"), &times(trend)));
+        }
     }
-    let beside = ["checks", "ws_sessions", "ws_msgs_received", "sse_events"];
+    let beside =
+        ["checks", "ws_sessions", "ws_msgs_received", "sse_events", "grpc_streams_msgs_received"];
     let more = metrics.iter().filter(|one| beside.contains(&&*one.name) || one.contains == OWN);
     for metric in more {
         row(&metric.name, &values(metric).split_whitespace().collect::<Vec<_>>().join(" "));
+    }
+    for name in ["ws_session_duration", "sse_session_duration"] {
+        trend_of(metrics, name).iter().for_each(|trend| row(name, &times(trend)));
+    }
+    let [whole, cut] = ["iterations", "iterations_interrupted"].map(|of| count_of(metrics, of));
+    if cut > 0 && !is_single {
+        row("iterations", &format!("{whole}  (and {cut} cut off)"));
     }
     let [sent, got] = ["data_sent", "data_received"].map(|of| bytes(count_of(metrics, of) as f64));
     row("data", &format!("{got} received, {sent} sent"));
@@ -124,7 +140,9 @@ fn failures(summary: &Summary, sheet: &mut Sheet) {
             if results.workflows.len() > 1 { format!(" in {workflow}") } else { String::new() };
         sheet.marked(Tone::Bad, &format!("{count} × {error}{of}: {cause}"));
     });
-    let mut checks: Vec<_> = results.checks.results.iter().filter(|one| one.fails > 0).collect();
+    // An `expect` that failed has no name of its own, and stands among the causes.
+    let is_told = |one: &&CheckResult| one.fails > 0 && one.name.contains(": ");
+    let mut checks: Vec<_> = results.checks.results.iter().filter(is_told).collect();
     checks.sort_by_key(|one| Reverse(one.fails));
     listed(sheet, &checks, "checks", |sheet, CheckResult { name, fails, example, .. }| {
         let example = example.as_ref().map_or_else(String::new, |seen| format!(", e.g. {seen}"));

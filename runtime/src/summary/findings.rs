@@ -1,5 +1,7 @@
 //! What a summary comes to, in sentences: the same for a terminal and for a report.
 
+use std::collections::BTreeSet;
+
 use hyperscale_core::plan::Family;
 use hyperscale_core::plan::raw::RawDuration;
 
@@ -64,7 +66,12 @@ impl Summary {
             lost => format!(" ({lost} lost)"),
         };
         let (ran, covered) = (duration_ms(config.duration * 1e3), coverage(cluster.coverage));
-        format!("{} ({}), {ran}, {workers}{lost}, coverage: {covered}", config.name, config.job)
+        let targets: BTreeSet<_> = self.results.workflows.iter().map(|of| &*of.target).collect();
+        let targets = Vec::from_iter(targets).join(", ");
+        format!(
+            "{} ({}) on {targets}, {ran}, {workers}{lost}, coverage: {covered}",
+            config.name, config.job
+        )
     }
 
     /// What a reader has to know before the figures.
@@ -131,7 +138,8 @@ impl Summary {
         let values = windows.filter_map(|(start, window)| {
             let value = match metric.as_str() {
                 "http_req_duration" => window.p95?,
-                "http_req_failed" => window.failed as f64 / window.requests.max(1) as f64,
+                // A few failures more or less are chance.
+                "http_req_failed" => window.failed as f64 / window.seconds() + 5.0,
                 "dropped_iterations" => window.dropped as f64 / window.seconds(),
                 _ => return None,
             };
@@ -141,7 +149,7 @@ impl Summary {
         values.sort_by(|one, other| one.0.total_cmp(&other.0));
         let ((worst, at), (usual, _)) = (values.last()?, values.get(values.len() / 4)?);
         // What was as bad all the time has no moment to look at.
-        (*worst > usual * 1.5).then(|| format!("peak at {}", seconds(at.round())))
+        (*worst > usual * 2.0).then(|| format!("peak at {}", seconds(at.round())))
     }
 }
 
@@ -154,6 +162,11 @@ impl Threshold {
             (None, Some(_)) => Tone::Doubtful,
             (None, None) => Tone::Plain,
         }
+    }
+
+    /// The same as a sign.
+    pub(crate) fn mark(&self) -> &'static str {
+        if self.is_open() { "?" } else { self.tone().mark() }
     }
 
     /// The left side of the expression with what was observed, in the metric's unit.
@@ -175,7 +188,8 @@ impl Threshold {
         let span = || bound.parse::<RawDuration>().ok().map(|span| span.0.as_secs_f64() * 1e3);
         let gap = self.observed? - bound.parse().ok().or_else(span)?;
         let side = if gap > 0.0 { "above" } else { "below" };
-        (gap != 0.0).then(|| format!("{} {side} the limit", self.shown(gap.abs())))
+        (gap != 0.0)
+            .then(|| format!("{} {side} the limit", self.shown(gap.abs()).replace('%', " points")))
     }
 
     /// Whether it bounds all steps of a workflow from above. Which have a tag, no summary knows.

@@ -24,7 +24,7 @@ impl Tone {
     pub const fn mark(self) -> &'static str {
         match self {
             Self::Good => "✓",
-            Self::Doubtful => "?",
+            Self::Doubtful => "!",
             Self::Bad => "✗",
             Self::Plain => "-",
         }

@@ -120,7 +120,7 @@ impl Page {
                 writeln!(self.out, "    {metric}")?;
             }
             let (tone, observed) = (threshold.tone(), threshold.reading());
-            let mark = tone.paint(tone.mark(), self.color);
+            let mark = tone.paint(threshold.mark(), self.color);
             write!(self.out, "    {mark} '{}' {observed}", threshold.expression)?;
             if summary.reason == format!("{metric}: {}", threshold.expression) {
                 write!(self.out, " (ended the run; what came after counts too)")?;

@@ -58,8 +58,9 @@ type Replies = Pin<Box<dyn Stream<Item = Result<Reply, Status>> + Send>>;
 
 async fn repeat(request: Request<Asked>) -> Result<Response<Replies>, Status> {
     let Asked { greeting, user_id, .. } = request.into_inner();
+    let never = stream::pending().take(usize::from(greeting == "for ever"));
     let replies = (0..user_id).map(move |user_id| Ok(Reply { reply: greeting.clone(), user_id }));
-    Ok(Response::new(Box::pin(stream::iter(replies))))
+    Ok(Response::new(Box::pin(stream::iter(replies).chain(never))))
 }
 
 async fn join(request: Request<Streaming<Asked>>) -> Result<Response<Reply>, Status> {
@@ -255,4 +256,32 @@ fn calls_that_cannot_be_are_refused_with_what_there_is() {
         let told = run(proto, "\n      - grpc: hello.Hello/Say");
         assert!(told.text.contains(error), "{proto}: {}", told.text);
     }
+}
+
+#[test]
+fn a_subscription_ends_with_its_workflow_and_keeps_what_it_heard() {
+    let plan = format!(
+        "base_url: http://hello.invalid
+hosts: {{hello.invalid: '{}'}}
+proto: reflect
+workflows:
+  w:
+    executor: constant-vus
+    vus: 2
+    duration: 1s
+    flow:
+      - grpc: hello.Hello/Repeat
+        json: {{greeting: for ever, user_id: 3}}
+        expect: {{status: DEADLINE_EXCEEDED}}
+        check: {{last: 'json(\"$[2].userId\") == 2'}}
+      - think: 200ms
+thresholds:
+  checks: [rate==1]
+  grpc_req_duration: [max<10000]
+  grpc_streams_msgs_received: [count==6]
+",
+        server()
+    );
+    let told = run_in(protos(), &plan);
+    assert!(told.is_good, "{}", told.text);
 }

@@ -356,3 +356,22 @@ fn a_websocket_has_its_own_fields() {
         assert!(said.contains(error), "{flow}: {said}");
     }
 }
+
+#[test]
+fn a_loop_on_what_is_closed_ends_and_dilutes_no_time() {
+    let (address, _) = server();
+    let output = run(&format!(
+        "workflows:
+  w:
+    executor: per-vu-iterations
+    flow:
+      - websocket: ws://{address}/gone
+      - {{while: 1 == 1, flow: [{{name: hear, receive: true}}]}}
+thresholds:
+  iterations: [count==1]
+  ws_reqs: [count==3]
+  ws_req_duration{{step:hear}}: [count<=1]
+"
+    ));
+    assert!(output.is_good, "{}", output.text);
+}

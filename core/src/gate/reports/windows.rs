@@ -67,11 +67,18 @@ struct Known {
     is_doubted: bool,
     /// Shards were late in what was heard last.
     is_late: bool,
-    /// VUs at work, by what was heard last while it ran.
-    vus: u32,
+    /// VUs at work and when, by the last two views while it ran. A view has those of its moment,
+    /// and the totals of a second that may be a second ago.
+    vus: [(Duration, u32); 2],
 }
 
 impl Known {
+    fn vus_at(&self, second: u32) -> u32 {
+        let heard = self.vus.iter().filter(|(at, _)| !at.is_zero());
+        let nearest = heard.min_by_key(|(at, _)| at.abs_diff(Duration::from_secs(second.into())));
+        nearest.map_or(0, |(_, vus)| *vus)
+    }
+
     /// Whether a view lacks something of the time after what was heard last. What was late in a
     /// second that was heard of is in that one's window.
     fn lacks(&self, view: &WorkflowView) -> bool {
@@ -117,7 +124,7 @@ impl Timeline {
         let has_spilled = view.since < known.second || known.is_late;
         known.is_doubted |= known.term != term && has_spilled;
         known.term = term;
-        known.vus = view.vus;
+        known.vus = [known.vus[1], (view.plan_time.elapsed(), view.vus)];
         self.cutter.open(part, 0, (shards, 0));
         if view.second <= known.second {
             return;
@@ -212,7 +219,7 @@ impl Timeline {
             cx.count(Stat::WindowIncomplete);
         }
         let at_work = self.known.values().filter(|known| known.second > window.from);
-        let vus = at_work.map(|known| known.vus).fold(0, u32::saturating_add);
+        let vus = at_work.map(|known| known.vus_at(window.until)).fold(0, u32::saturating_add);
         self.series.push(Window { vus, ..window });
         cx.count_many(Stat::WindowFolded, self.series.take_folded());
     }

@@ -61,7 +61,7 @@ fn alone(raw: &RawStep, kept: RawStep, field: &str, at: &At<'_>) -> Result<(), P
     let other = said(raw).into_iter().find(|name| !kept.contains(name)).unwrap_or_default();
     let message = match other.as_str() {
         "name" | "tags" | "timeout" | "headers" | "expect" | "check" | "capture" | "auth" => {
-            format!("`{other}` belongs to requests, and this is a `{field}`")
+            format!("`{other}` belongs to requests, and this is a `{field}`: is a `-` missing?")
         }
         _ => format!("a step is a request or a `{field}`, not both"),
     };

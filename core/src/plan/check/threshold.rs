@@ -179,7 +179,10 @@ pub(super) fn verify(plan: &Plan, at: &At<'_>) -> Result<(), PlanError> {
         let names: Vec<&str> = requests.map(|request| request.name.as_str()).collect();
         if !names.contains(&step.as_str()) {
             let error = at.error(format_args!("unknown step `{step}`"));
-            return Err(error.with_nearest(step, names));
+            let some = names.iter().take(5).copied().collect::<Vec<_>>().join("`, `");
+            let mut error = error.with_nearest(step, names);
+            error.hint.get_or_insert(format!("there is `{some}`"));
+            return Err(error);
         }
     }
     Ok(())

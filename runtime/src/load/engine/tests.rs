@@ -545,7 +545,7 @@ fn a_dropped_engine_ends_its_threads() {
     runtime.block_on(async { tokio::time::timeout(LIMIT, drained).await }).unwrap();
 }
 
-/// A workflow whose VUs open a WebSocket `on_start` and then think, and what its target sees: `true`
+/// A workflow whose VUs open a WebSocket `on_start` and think, and what its target sees: `true`
 /// for one that opens, `false` for one that ends. The target ends the first ones itself.
 fn listeners(executor: Executor, dropped: usize) -> (Slice, std::sync::mpsc::Receiver<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -595,7 +595,7 @@ fn a_session_that_its_target_ended_is_opened_again() {
 
 #[test]
 fn a_vu_that_goes_off_duty_closes_its_session() {
-    let plan = "base_url: demo\nworkflows: {w: {executor: ramping-vus, stages: '1s:1, 1ms:0, 1h:0', \
+    let plan = "base_url: demo\nworkflows: {w: {executor: ramping-vus, stages: '1s:1,1ms:0,1h:0', \
                 flow: [{get: /}]}}";
     let plan = crate::plan_text::parse_and_check(plan, "plan").unwrap();
     let (slice, seen) = listeners(plan.workflows[0].executor.clone(), 0);

@@ -98,10 +98,7 @@ pub(in crate::load) fn call(
         Function::Lower => Value::Text(read(0).to_lowercase().into_bytes()),
         Function::Trim => Value::Text(read(0).trim().as_bytes().to_vec()),
         Function::Replace => Value::Text(read(0).replace(&read(1), &read(2)).into_bytes()),
-        Function::Length => Value::of_number(match &values[0] {
-            Value::Json(_) if text(0).starts_with(b"[") => members(&values[0]).len() as u64,
-            _ => read(0).chars().count() as u64,
-        }),
+        Function::Length => Value::of_number(length(&values[0]) as u64),
         Function::Extract => found(text(0), text(1)).map_or(Value::Unknown, Value::Text),
         Function::Matches => Value::of_bool(found(text(0), text(1)).is_some()),
         Function::Round => values[0].rounded(),
@@ -127,6 +124,14 @@ fn picked(values: &[Value], draw: impl Fn(u64) -> u64) -> Value {
     let listed = members(&values[0]);
     let among = if values.len() == 1 && !listed.is_empty() { &listed } else { values };
     among[draw(among.len() as u64 - 1) as usize].clone()
+}
+
+/// Members of a list, characters of anything else.
+fn length(of: &Value) -> usize {
+    match of {
+        Value::Json(json) if json.starts_with(b"[") => members(of).len(),
+        _ => String::from_utf8_lossy(of.bytes().unwrap_or_default()).chars().count(),
+    }
 }
 
 /// The members of a JSON list, none of what is no list.

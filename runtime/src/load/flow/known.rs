@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 use hyperscale_core::plan::expression::Known;
 use hyperscale_core::plan::expression::{Expression, Term, Value, Values};
 use hyperscale_core::plan::{
-    CaptureFrom, Draws, Function, Piece, RequestStep, Rule, Slice, Step, Workflow,
+    CaptureFrom, DIGEST, Draws, Function, Piece, Plan, RequestStep, Rule, Slice, Step, Talk,
+    Workflow,
 };
 
 use super::function;
 use super::look;
-use super::secret::Secrets;
+use super::secret::{self, Secrets};
 use super::template::Hole;
 
 /// Slots with links that requests follow, and with what those were made of.
@@ -73,6 +74,20 @@ pub(super) fn settled(step: &RequestStep, secrets: &Secrets) -> RequestStep {
         }
     }
     step
+}
+
+/// The header lines of a plan's first call of gRPC to its own target that are known before it runs.
+pub(in crate::load) fn metadata(plan: &Plan) -> String {
+    let own = plan.workflows.iter().filter(|of| plan.base_url_of(of) == plan.base_url);
+    let call = own.flat_map(Workflow::requests).find(|step| step.talk == Talk::Call);
+    // Whoever submits a plan may not know them.
+    let secrets = secret::found(plan.secrets()).unwrap_or_default();
+    let headers = call.map(|step| settled(step, &secrets).headers).unwrap_or_default();
+    let lines = headers.iter().filter(|(name, text)| {
+        let is_ours = ["content-type", "te", "host", DIGEST].contains(&&*name.to_lowercase());
+        !is_ours && text.is_constant() && !text.written().contains(['\r', '\n'])
+    });
+    lines.map(|(name, text)| format!("{name}: {}\r\n", text.written())).collect()
 }
 
 /// The value of an expression that asks for nothing of its iteration.

@@ -2,10 +2,12 @@
 
 use hyperscale_core::bounded::BoundedString;
 use hyperscale_core::plan::expression::{Expression, Term, Values};
+use hyperscale_core::plan::grpc::DEADLINE_EXCEEDED;
 use hyperscale_core::stats::CheckTotals;
 
 use super::secret::{self, Secrets};
 use super::{FlowRequest, look};
+use crate::load::grpc::Method;
 use crate::load::http::failure::Failure;
 
 /// What the expectations and the checks say about a response.
@@ -16,6 +18,14 @@ pub(in crate::load) struct Checked {
     pub(in crate::load) checks_failed: u64,
     /// Of the step's `check`s, in their order.
     pub(in crate::load) checks: Vec<CheckTotals>,
+}
+
+impl FlowRequest {
+    /// Whether it listens to a stream of gRPC for as long as it has time.
+    pub(in crate::load) fn subscribes(&self) -> bool {
+        self.method.as_ref().is_some_and(Method::has_streams)
+            && self.statuses.contains(&(DEADLINE_EXCEEDED, DEADLINE_EXCEEDED))
+    }
 }
 
 impl Checked {

@@ -1,5 +1,9 @@
 //! A method, and its messages from JSON to bytes and back.
 
+use std::borrow::Cow;
+use std::io::Read;
+
+use flate2::read::{GzDecoder, ZlibDecoder};
 use hyperscale_core::plan::{grpc, nearest};
 use hyperscale_core::stats::ErrorClass;
 use memchr::memmem;
@@ -149,18 +153,45 @@ impl Method {
     }
 
     /// Reads how a call ended that HTTP was the carrier of, and puts the messages in JSON in the
-    /// place of their bytes; how many there were.
+    /// place of their bytes; how many there were. `outlasts`: a stream is expected to be open
+    /// still when the time of its call is over.
     pub(crate) fn read(
         &self,
         exchange: &mut Exchange,
         response: &mut ResponseParser,
         asked: &Asked,
+        outlasts: bool,
     ) -> u64 {
+        let is_late = exchange.result.as_ref().is_err_and(|of| of.class == ErrorClass::Timeout);
+        if is_late && exchange.sent > 0 && self.0.is_server_streaming() {
+            return self.so_far(exchange, response, asked, outlasts);
+        }
         // Whoever answers something else speaks no gRPC.
         let Ok(200) = exchange.result else { return 0 };
         let read = self.answer(response, asked);
         let count = read.as_ref().map_or(0, |(_, count)| *count);
         exchange.result = read.map(|(status, _)| status);
+        count
+    }
+
+    /// The same of a stream whose time is over, as far as whole messages have come.
+    fn so_far(
+        &self,
+        exchange: &mut Exchange,
+        response: &mut ResponseParser,
+        asked: &Asked,
+        outlasts: bool,
+    ) -> u64 {
+        let (frames, _) = whole_frames(response.body());
+        let count = frames.len() as u64;
+        if outlasts {
+            let read =
+                json(&self.0.output(), true, &frames).map(|json| response.on_read(json, asked));
+            let read = read.map_err(|why| Failure::made(ErrorClass::Body, why));
+            exchange.result = read.map(|()| grpc::DEADLINE_EXCEEDED);
+        } else if count > 0 {
+            exchange.result = Err(Failure::fixed(ErrorClass::Timeout, STILL_OPEN));
+        }
         count
     }
 
@@ -197,7 +228,10 @@ fn json(of: &MessageDescriptor, is_list: bool, frames: &[&[u8]]) -> Result<Vec<u
     for (place, frame) in frames.iter().enumerate() {
         let lead: &[u8] = if place > 0 { b"," } else { b"" };
         out.extend_from_slice(lead);
-        let message = DynamicMessage::decode(of.clone(), *frame);
+        if frame[0] != 0 && out.len() > UNPACKED_MAX {
+            return Err(wrong(TOO_LARGE.to_owned()));
+        }
+        let message = DynamicMessage::decode(of.clone(), &*unpacked(frame).map_err(wrong)?);
         let message = message.map_err(|error| wrong(error.to_string()))?;
         let mut writer = serde_json::Serializer::new(&mut out);
         let written = message.serialize_with_options(&mut writer, &SHOWN);
@@ -206,23 +240,44 @@ fn json(of: &MessageDescriptor, is_list: bool, frames: &[&[u8]]) -> Result<Vec<u
     Ok(if is_list { [&b"["[..], &out, b"]"].concat() } else { out })
 }
 
-/// The messages of a body.
-fn frames(mut body: &[u8]) -> Result<Vec<&[u8]>, String> {
+/// The messages of a body, each with its prefix.
+fn frames(body: &[u8]) -> Result<Vec<&[u8]>, String> {
+    let (frames, rest) = whole_frames(body);
+    if rest.is_empty() { Ok(frames) } else { Err(CUT.to_owned()) }
+}
+
+/// The same as far as they are whole, and the rest.
+fn whole_frames(mut body: &[u8]) -> (Vec<&[u8]>, &[u8]) {
     let mut frames = Vec::new();
-    while !body.is_empty() {
-        let (prefix, rest) = body.split_first_chunk::<PREFIX>().ok_or(CUT)?;
-        let [is_compressed, length @ ..] = *prefix;
-        if is_compressed != 0 {
-            return Err("the response has a compressed message, which nobody asked for".to_owned());
-        }
-        let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
-        let (frame, rest) = rest.split_at_checked(length).ok_or(CUT)?;
+    while let Some([_, length @ ..]) = body.first_chunk::<PREFIX>()
+        && let length = PREFIX.saturating_add(u32::from_be_bytes(*length) as usize)
+        && let Some((frame, rest)) = body.split_at_checked(length)
+    {
         frames.push(frame);
         body = rest;
     }
-    Ok(frames)
+    (frames, body)
 }
 
+/// The bytes of a message. Some servers compress them though nobody asked.
+fn unpacked(frame: &[u8]) -> Result<Cow<'_, [u8]>, String> {
+    let packed: Box<dyn Read> = match (frame[0], &frame[PREFIX..]) {
+        (0, plain) => return Ok(plain.into()),
+        (_, bytes @ [0x1f, 0x8b, ..]) => Box::new(GzDecoder::new(bytes)),
+        (_, bytes) => Box::new(ZlibDecoder::new(bytes)),
+    };
+    let mut bytes = Vec::new();
+    match packed.take(UNPACKED_MAX as u64 + 1).read_to_end(&mut bytes) {
+        Ok(..=UNPACKED_MAX) => Ok(bytes.into()),
+        Ok(_) => Err(TOO_LARGE.to_owned()),
+        Err(_) => Err("it is compressed, and neither by gzip nor by deflate".to_owned()),
+    }
+}
+
+const UNPACKED_MAX: usize = 16 << 20;
+const TOO_LARGE: &str = "what is compressed has more than 16 MiB";
+const STILL_OPEN: &str = "the stream was open still at the step's `timeout`; a subscription has \
+                          `expect: {status: DEADLINE_EXCEEDED}`";
 const CUT: &str = "the response ends within a message";
 
 /// The code in the head of a response, or in its trailers.
@@ -234,4 +289,24 @@ fn code(head: &[u8]) -> Option<u16> {
     const UNKNOWN: u16 = 2;
     let most = grpc::LAST - grpc::STATUS;
     Some(grpc::STATUS + if code <= most { code } else { UNKNOWN })
+}
+
+#[cfg(test)]
+mod tests {
+    use flate2::Compression;
+    use flate2::read::GzEncoder;
+
+    use super::*;
+
+    #[test]
+    fn a_compressed_message_is_read_within_a_bound() {
+        let packed = |length| {
+            let mut frame = vec![1; PREFIX];
+            let text = std::io::repeat(b'a').take(length as u64);
+            GzEncoder::new(text, Compression::fast()).read_to_end(&mut frame).unwrap();
+            frame
+        };
+        assert_eq!(unpacked(&packed(3)).as_deref(), Ok(&b"aaa"[..]));
+        assert_eq!(unpacked(&packed(UNPACKED_MAX + 1)), Err(TOO_LARGE.to_owned()));
+    }
 }

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use hyperscale_core::plan::{Http, grpc, nearest};
+use hyperscale_core::plan::{Plan, grpc, nearest};
 use prost_reflect::prost::Message as _;
 use prost_reflect::prost_types::FileDescriptorProto;
 use protox::Compiler;
@@ -20,13 +20,12 @@ use tokio::time::timeout;
 
 use super::{Method, Methods};
 use crate::clock::now_ns;
-use crate::load::http::addresses::Addresses;
+use crate::load::flow::known::metadata;
 use crate::load::http::connection::{Connection, Shared};
 use crate::load::http::exchange::Outgoing;
 use crate::load::http::response::Asked;
-use crate::load::http::route::Route;
 use crate::load::http::target::Target;
-use crate::load::http::tls::Security;
+use crate::load::run::routes;
 
 const NAME: &str = "reflection.proto";
 const SERVICES: [&str; 2] =
@@ -83,14 +82,14 @@ struct Refusal {
 /// Why the server does not tell.
 pub(crate) fn ask(
     url: &str,
-    http: &Http,
+    plan: &Plan,
     services: &BTreeSet<String>,
 ) -> Result<Vec<FileDescriptorProto>, String> {
     let asked = thread::scope(|scope| {
         let asked = scope.spawn(|| {
             let executor = tokio::runtime::Builder::new_current_thread().enable_all().build();
             let executor = executor.map_err(|error| error.to_string())?;
-            let asked = async { timeout(PATIENCE, files(url, http, services)).await };
+            let asked = async { timeout(PATIENCE, files(url, plan, services)).await };
             let asked = executor.block_on(LocalSet::new().run_until(asked));
             asked.unwrap_or_else(|_| Err(format!("no answer within {} s", PATIENCE.as_secs())))
         });
@@ -101,10 +100,10 @@ pub(crate) fn ask(
 
 async fn files(
     url: &str,
-    http: &Http,
+    plan: &Plan,
     services: &BTreeSet<String>,
 ) -> Result<Vec<FileDescriptorProto>, String> {
-    let mut server = Server::new(url, http).await?;
+    let mut server = Server::new(url, plan).await?;
     let (mut files, mut wanted) = (Vec::<FileDescriptorProto>::new(), Vec::new());
     for service in services {
         let answer = server.ask("fileContainingSymbol", service).await?;
@@ -144,23 +143,25 @@ struct Server {
     connection: Connection,
     target: Target,
     method: Method,
+    /// Header lines that say who asks.
+    metadata: String,
     /// Which of the names it knows.
     name: usize,
 }
 
 impl Server {
-    async fn new(url: &str, http: &Http) -> Result<Self, String> {
+    async fn new(url: &str, plan: &Plan) -> Result<Self, String> {
         let target = Target::parse(url).map_err(|error| error.to_string())?;
-        let addresses = target.resolve().await.map_err(|error| error.to_string())?;
-        let security = target.is_secure.then(|| Security::new(http, &target.host)).transpose()?;
-        let route = Route::new(Addresses::fixed(addresses), security, http).speaking_http2();
+        let route = routes::to(&target, &plan.http).await?.speaking_http2();
         let mut compiler = Compiler::with_file_resolver(Own);
         compiler.open_file(NAME).map_err(|error| error.to_string())?;
         let methods = Methods::of(compiler.descriptor_pool());
         let method = methods.find(&format!("/{}/ServerReflectionInfo", SERVICES[0]));
         let method = method.map_err(|unknown| unknown.message)?;
         let connection = Connection::new(Rc::new(Shared::default()), Rc::new(route));
-        Ok(Self { connection, target, method, name: 0 })
+        // What is meant for the target is told to no other server.
+        let metadata = if url == plan.base_url { metadata(plan) } else { String::new() };
+        Ok(Self { connection, target, method, metadata, name: 0 })
     }
 
     async fn ask(&mut self, field: &str, value: &str) -> Result<Answer, String> {
@@ -185,9 +186,10 @@ impl Server {
         self.method.write(json, &mut message).map_err(|(why, _)| why)?;
         let Target { prefix, authority, .. } = &self.target;
         let head = format!(
-            "POST {prefix}/{}/ServerReflectionInfo HTTP/1.1\r\nHost: {authority}\r\n\
+            "POST {prefix}/{}/ServerReflectionInfo HTTP/1.1\r\nHost: {authority}\r\n{}\
              Content-Type: application/grpc\r\nTE: trailers\r\nContent-Length: {}\r\n\r\n",
             SERVICES[self.name],
+            self.metadata,
             message.len()
         );
         let asked = Asked { keep_head: true, keep_body: true, ..Asked::default() };
@@ -202,7 +204,7 @@ impl Server {
         let exchange = self.connection.exchange(out, (now_ns(), u64::MAX), |_| true).await;
         let mut exchange = exchange.ok_or("nothing was sent")?;
         let response = self.connection.response_mut();
-        self.method.read(&mut exchange, response, &asked);
+        self.method.read(&mut exchange, response, &asked, false);
         let status = exchange.result.map_err(|failure| failure.cause.as_ref().to_owned())?;
         Ok((status, response.body().to_vec()))
     }

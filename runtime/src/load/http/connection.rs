@@ -298,7 +298,8 @@ impl Connection {
     }
 
     async fn open(&self, exchange: &mut Exchange) -> Result<Stream, Failure> {
-        opening::open(&self.route, (self.client.as_ref(), self.from), &self.timer, exchange).await
+        let (who, tunnels) = ((self.client.as_ref(), self.from), self.route.told().is_none());
+        opening::open(&self.route, who, tunnels, &self.timer, exchange).await
     }
 
     /// The connection is for this one's requests alone.

@@ -34,10 +34,11 @@ const OTHERS_AFTER: Duration = Duration::from_millis(300);
 const NEXT_AFTER: Duration = Duration::from_secs(3);
 
 /// Opens a connection before the timer's deadline. `exchange` knows how long which part of it took,
-/// also of one that failed.
+/// also of one that failed. `tunnels`: a proxy, if there is one, is asked for a tunnel.
 pub(in crate::load) async fn open(
     route: &Route,
     (client, from): (Option<&Arc<ClientConfig>>, Option<IpAddr>),
+    tunnels: bool,
     timer: &Timer,
     exchange: &mut Exchange,
 ) -> Result<Stream, Failure> {
@@ -45,7 +46,7 @@ pub(in crate::load) async fn open(
     let connected = connect(route, from, timer).await;
     exchange.connecting = now_ns().saturating_sub(began);
     let mut stream = connected?;
-    if let Some(via) = route.via.as_ref().filter(|_| route.told().is_none()) {
+    if let Some(via) = route.via.as_ref().filter(|_| tunnels) {
         let tunnel = timer.in_time(via.open(&mut stream)).await;
         tunnel.map_err(|error| match error.kind() {
             ErrorKind::TimedOut => Failure::UNANSWERED,

@@ -67,7 +67,7 @@ impl Route {
     }
 
     /// What a proxy has to be told about a plain request, if one is asked.
-    pub(super) fn told(&self) -> Option<&Via> {
+    pub(in crate::load) fn told(&self) -> Option<&Via> {
         self.via.as_ref().filter(|_| self.security.is_none() && self.version != HttpVersion::Http2)
     }
 

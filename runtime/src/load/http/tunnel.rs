@@ -36,7 +36,7 @@ impl Via {
     }
 
     /// A plain request as a proxy wants it.
-    pub(super) fn told(&self, request: &[u8]) -> Vec<u8> {
+    pub(in crate::load) fn told(&self, request: &[u8]) -> Vec<u8> {
         let end = |byte| request.iter().position(|b| *b == byte).map_or(request.len(), |at| at + 1);
         let (path, headers) = (end(b' '), end(b'\n'));
         let [method, target, rest] =

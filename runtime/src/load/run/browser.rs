@@ -25,6 +25,9 @@ use crate::load::http::response::{Asked, ResponseParser};
 const ENDLESS: &str =
     "it redirects on and on: raise `max_redirects`, or the step's `redirects`, if that is right";
 
+/// A subscription that begins as its workflow ends has so long to come about, nanoseconds.
+const SUBSCRIBED_MIN: u64 = 500_000_000;
+
 /// For each host the connections that carry several requests, if it may have such.
 pub(super) type Pools = Rc<[Option<Rc<Pool>>]>;
 
@@ -179,12 +182,21 @@ impl Browser {
         });
         loop {
             run.on_request(self.of, Some(Underway { ordinal: request.ordinal, since: started }));
-            let span = (started, started.saturating_add(left));
+            let mut span = (started, started.saturating_add(left));
+            if request.subscribes() {
+                // Cut off by the end of its run, it would take what it heard with it.
+                span.1 = span.1.min(run.issuing_ends().max(started + SUBSCRIBED_MIN));
+            }
             let ended = connection.exchange(out, span, |now| run.permits(now)).await;
             if let Some(mut exchange) = ended {
                 let method = request.method.as_ref();
                 self.messages = method.map_or(0, |method| {
-                    method.read(&mut exchange, connection.response_mut(), out.asked)
+                    method.read(
+                        &mut exchange,
+                        connection.response_mut(),
+                        out.asked,
+                        request.subscribes(),
+                    )
                 });
                 if run.flow.told != Wanted::Nothing {
                     let who = wire_log::who(&run.slice.workflow, self.vu, request.ordinal);

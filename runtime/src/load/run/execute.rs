@@ -162,10 +162,11 @@ async fn pace(run: &Rc<Run>, control: &mut watch::Receiver<Control>, mut alarm: 
             run.report_progress();
         }
         if run.is_done() {
-            if !run.is_busy() || now >= run.grace_ends() {
+            let ends = run.issuing_ends().saturating_add(nanos(&run.slice.workflow.graceful_stop));
+            if !run.is_busy() || now >= ends {
                 return if run.is_closed() { End::Stopped } else { End::Completed };
             }
-            wake = wake.min(run.grace_ends());
+            wake = wake.min(ends);
         }
         if run.is_present() {
             wake = wake.min(run.permitted_until());

@@ -21,8 +21,8 @@ use crate::load::http::exchange::Exchange;
 use crate::load::http::failure::Failure;
 
 /// What is said of a request that was open at the end of its run.
-const UNANSWERED: &str = "no response came until the run was over, which waited longer than for \
-                          any other: is the step's `timeout` longer than `graceful_stop`?";
+const UNANSWERED: &str = "no response came until the run was over, or no end of it; a longer \
+                          `graceful_stop` (`bench`: `-w`) waits for it";
 
 /// What is said of a request that was sent twice, whatever came of it.
 const RESENT: &str = "the target closed a connection that it had kept open, as the next request \

@@ -21,7 +21,7 @@ mod memory;
 mod meter;
 mod prepared;
 pub(super) mod room;
-mod routes;
+pub(super) mod routes;
 mod sockets;
 mod state;
 mod supplies;
@@ -396,11 +396,10 @@ impl Run {
         self.state.borrow().open > 0
     }
 
-    /// When open iterations are interrupted.
-    pub(super) fn grace_ends(&self) -> u64 {
-        let Some(permit) = self.permit.get() else { return u64::MAX };
+    /// When no more iterations begin; those that are open have their `graceful_stop` from then.
+    pub(super) fn issuing_ends(&self) -> u64 {
         let ends = self.state.borrow().pacer.issuing_ends();
-        clock_time(ends.after(self.slice.workflow.graceful_stop), &permit)
+        self.permit.get().map_or(u64::MAX, |permit| clock_time(ends, &permit))
     }
 
     /// Reports the plan second that passed, if one did.

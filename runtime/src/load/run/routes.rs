@@ -50,28 +50,33 @@ pub(super) async fn routes(flow: &Flow, http: &Http) -> Result<Vec<Rc<Route>>, S
     let mut routes = Vec::new();
     for (place, (site, found)) in sites.all().iter().zip(own.into_iter().chain(others)).enumerate()
     {
-        let addresses = Addresses::new(http.names.select, boot::entropy());
-        let security = site.is_secure.then(|| Security::new(http, &site.host)).transpose();
-        let security = match security {
+        let route = match route(site, found, http) {
             Err(error) if sites.is_steady(place) => return Err(error),
-            Err(_) => None,
-            Ok(security) => {
-                addresses.set(found.addresses);
-                security
-            }
+            Err(_) => Route::new(Addresses::new(http.names.select, 0), None, http),
+            Ok(route) => route,
         };
-        let mut route = Route::new(addresses, security, http);
-        if flow.calls(place) {
-            route = route.speaking_http2();
-        }
-        if let Some(path) = found.socket {
-            route = route.local(path);
-        } else if let Some(proxy) = http.proxy.as_ref().filter(|_| found.is_proxy) {
-            route = route.through(Via::new(proxy, (&site.host, site.port), &site.authority));
-        }
-        routes.push(Rc::new(route));
+        routes.push(Rc::new(if flow.calls(place) { route.speaking_http2() } else { route }));
     }
     Ok(routes)
+}
+
+/// The way to one host, as the requests of a plan would take it.
+pub(in crate::load) async fn to(site: &Target, http: &Http) -> Result<Route, String> {
+    route(site, found(site, http).await.map_err(|error| error.to_string())?, http)
+}
+
+fn route(site: &Target, found: Found, http: &Http) -> Result<Route, String> {
+    let security = site.is_secure.then(|| Security::new(http, &site.host)).transpose()?;
+    let addresses = Addresses::new(http.names.select, boot::entropy());
+    addresses.set(found.addresses);
+    let route = Route::new(addresses, security, http);
+    Ok(match (found.socket, http.proxy.as_ref().filter(|_| found.is_proxy)) {
+        (Some(path), _) => route.local(path),
+        (None, Some(proxy)) => {
+            route.through(Via::new(proxy, (&site.host, site.port), &site.authority))
+        }
+        (None, None) => route,
+    })
 }
 
 /// Asks for all addresses again; what has no answer keeps those that it has.

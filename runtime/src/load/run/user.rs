@@ -237,6 +237,9 @@ impl User {
                     let times = Times { started, due: due.take() };
                     let asked = self.visitor.request(run, request, issue, times);
                     let (ended, was_good) = asked.await;
+                    if !was_good && self.visitor.is_stuck_at(request) {
+                        return Box::pin(self.give_up(run, ended)).await;
+                    }
                     is_good &= was_good;
                     ended
                 }
@@ -255,6 +258,15 @@ impl User {
             }
             is_first = false;
         }
+    }
+
+    /// Ends an iteration that goes round on something that is closed. In a closed loop the next
+    /// would do the same at once, so the VU rests until `on_start` may be tried again.
+    async fn give_up(&self, run: &Run, mut ended: u64) -> Done {
+        if !run.slice.workflow.executor.is_open_loop() {
+            ended = rest(run, self.again_at.max(ended + IDLE_NS)).await;
+        }
+        Done { ended, is_good: false, is_stopped: true, is_idle: false }
     }
 
     fn hand_on(&mut self, run: &Run, issue: &Issue) {

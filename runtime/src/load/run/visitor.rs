@@ -246,6 +246,12 @@ impl Visitor {
         self.channel.as_deref().is_none_or(Channel::is_lost)
     }
 
+    /// Whether a request that failed did so again because nothing is open.
+    pub(super) fn is_stuck_at(&mut self, request: &FlowRequest) -> bool {
+        let needs_one = request.talk.word().is_some_and(|word| word != Word::Open);
+        needs_one && self.channel.as_mut().is_some_and(|of| of.is_stuck_at(request.ordinal))
+    }
+
     /// An iteration is over, or the session: closes the WebSocket that was its own.
     pub(super) async fn hang_up(&mut self, is_over: bool) {
         if let Some(channel) = self.channel.as_mut().filter(|one| is_over || !one.is_settled) {

@@ -71,6 +71,8 @@ pub(in crate::load) struct Channel {
     socket: Option<Rc<Socket>>,
     /// It is the VU's own, and no iteration's.
     pub(in crate::load) is_settled: bool,
+    /// The newest step that found nothing open, since the last that tried to open something.
+    missed: Option<usize>,
     pongs: u64,
     /// How long the newest message is, or the response with which a WebSocket was opened.
     size: u64,
@@ -82,7 +84,7 @@ impl Channel {
     pub(in crate::load) fn new(shared: &Shared, most: usize) -> Self {
         let timer = Timer::new(shared.deadlines.clone());
         let parser = ResponseParser::new(most);
-        Self { timer, socket: None, is_settled: false, pongs: 0, size: 0, parser }
+        Self { timer, socket: None, is_settled: false, missed: None, pongs: 0, size: 0, parser }
     }
 
     /// How many bytes the newest exchange brought.
@@ -139,9 +141,18 @@ impl Channel {
         self.timer.arm(deadline);
         let mut exchange = Exchange::begun(started);
         self.parser.begin(asked);
+        self.missed = None;
+        // A proxy passes on events as it does any response, and no upgrade.
+        let told = way.route.told().filter(|_| way.listens).map(|via| via.told(request));
+        let (request, tunnels) = (told.as_deref().unwrap_or(request), told.is_none());
         let client = way.route.security.as_ref().map(|security| security.client_of_http1());
-        let opening =
-            opening::open(way.route, (client.as_ref(), way.from), &self.timer, &mut exchange);
+        let opening = opening::open(
+            way.route,
+            (client.as_ref(), way.from),
+            tunnels,
+            &self.timer,
+            &mut exchange,
+        );
         let opened = Box::pin(opening).await;
         let connected = now_ns();
         exchange.blocked = connected.saturating_sub(started);
@@ -282,13 +293,27 @@ impl Channel {
             let cause = "nothing is open: the step that opened it failed, or the target closed it";
             return Exchange::unsent(Failure::fixed(ErrorClass::Unsent, cause), started);
         };
+        let was_over = socket.has_ended();
         self.timer.arm(deadline);
         exchange.result = self.exchange(&socket, (word, payload), asked, &mut exchange).await;
         if exchange.result.is_err() {
             socket.on_failed();
         }
         self.end(&mut exchange, true);
-        exchange
+        match exchange.result {
+            // It waited for nothing: as a duration, it would make the target look fast.
+            Err(failure) if was_over => Exchange::unsent(failure, exchange.ended),
+            _ => exchange,
+        }
+    }
+
+    /// The step at this place has failed. Whether it did so before for want of anything open: it
+    /// is in a loop then, which would go round as fast as the processor.
+    pub(in crate::load) fn is_stuck_at(&mut self, ordinal: usize) -> bool {
+        if self.socket.as_deref().is_some_and(|socket| !socket.has_ended()) {
+            return false;
+        }
+        self.missed.replace(ordinal).is_some_and(|before| before >= ordinal)
     }
 
     async fn exchange(

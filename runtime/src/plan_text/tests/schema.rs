@@ -82,7 +82,10 @@ fn a_default_that_is_written_out_changes_no_plan() {
         (load["flow"], load["after"]) = (json!([{"get": "/"}]), json!("setup"));
         let data = json!({"d": {"columns": ["a"], "rows": [["1"]]}});
         let (url, steps) = ("https://shop.example", &load["flow"]);
-        json!({"base_url": url, "data": data, "setup": steps, "teardown": steps, "workflows": {"w": load}})
+        json!({
+            "base_url": url, "data": data, "setup": steps, "teardown": steps,
+            "workflows": {"w": load},
+        })
     });
     let checked = |plan: &Value| parse_and_check(&plan.to_string(), "plan");
     let defaults = fields().into_iter().filter(|(.., field)| !field["default"].is_null());
