@@ -2,14 +2,17 @@
 //!
 //! Integers are variable-length, fields are in order, nothing is self-describing. Both directions
 //! are bounded. Decoding bincode counts every value by its size in memory, at most 16 times its
-//! size in bytes, against a limit that is fixed at compile time; the limit is chosen by the length
+//! size in bytes, against a limit that is chosen by the length
 //! of the input, so that a few hostile bytes cannot ask for much and no honest input is refused.
 //! Collections must be the bounded ones of [`crate::bounded`], and no recursive type may be
 //! encoded: there is no limit on depth.
 
-use bincode::config::{self, Config};
+use bincode::config;
+use bincode::de::read::{Reader as _, SliceReader};
+use bincode::de::{BorrowDecode as _, Decoder as _, DecoderImpl};
 use bincode::enc::write::Writer;
 use bincode::error::{DecodeError, EncodeError};
+use bincode::serde::BorrowCompat;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -91,17 +94,20 @@ pub fn length<T: Serialize + ?Sized>(value: &T) -> usize {
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     const KIB: usize = 1 << 10;
     const MIB: usize = 1 << 20;
-    let standard = config::standard();
-    if bytes.len() <= 4 * KIB {
-        decode_with(bytes, standard.with_limit::<{ 64 * KIB }>())
-    } else if bytes.len() <= 64 * KIB {
-        decode_with(bytes, standard.with_limit::<MIB>())
-    } else if bytes.len() <= MIB {
-        decode_with(bytes, standard.with_limit::<{ 16 * MIB }>())
-    } else if bytes.len() <= MAX {
-        decode_with(bytes, standard.with_limit::<{ 16 * MAX }>())
-    } else {
-        Err(CodecError::TooLarge { max: MAX })
+    const LIMIT: usize = 16 * MAX;
+    let sizes = [4 * KIB, 64 * KIB, MIB, MAX];
+    let size = sizes.into_iter().find(|size| bytes.len() <= *size);
+    let size = size.ok_or(CodecError::TooLarge { max: MAX })?;
+    // The limit is a part of the decoder's type, and each type is a megabyte of code. So there is
+    // one, of which all that this input may not have is spent before it begins.
+    let config = config::standard().with_limit::<LIMIT>();
+    let mut decoder = DecoderImpl::new(SliceReader::new(bytes), config, ());
+    decoder.claim_bytes_read(LIMIT - 16 * size).map_err(refused_bytes)?;
+    // Borrowing from the input lets bounded strings be checked before they are copied.
+    let BorrowCompat(value) = BorrowCompat::borrow_decode(&mut decoder).map_err(refused_bytes)?;
+    match (1..=MAX).take_while(|count| decoder.reader().peek_read(*count).is_some()).count() {
+        0 => Ok(value),
+        left => Err(CodecError::Trailing { left }),
     }
 }
 
@@ -121,16 +127,6 @@ pub fn variant(bytes: &[u8]) -> Option<u32> {
     let standard = config::standard().with_limit::<64>();
     let (variant, _) = bincode::serde::decode_from_slice(bytes, standard).ok()?;
     Some(variant)
-}
-
-fn decode_with<T: DeserializeOwned>(bytes: &[u8], config: impl Config) -> Result<T, CodecError> {
-    // Borrowing from the input lets bounded strings be checked before they are copied.
-    let (value, used) =
-        bincode::serde::borrow_decode_from_slice(bytes, config).map_err(refused_bytes)?;
-    match bytes.len().saturating_sub(used) {
-        0 => Ok(value),
-        left => Err(CodecError::Trailing { left }),
-    }
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "the library's list of errors is open")]

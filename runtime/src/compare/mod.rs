@@ -16,7 +16,7 @@ use hyperscale_core::plan::Family;
 use serde::Serialize;
 
 use crate::api::stats::Window;
-use crate::summary::{Requests, Summary};
+use crate::summary::{Requests, Summary, count_of};
 pub use interval::Interval;
 
 /// The chance that equal things are called different by a figure of the whole job,
@@ -30,6 +30,16 @@ const SPREAD_MIN: f64 = 0.005;
 const SINGLE_SPREAD_MIN: f64 = 0.1;
 /// Fewer windows tell nothing of that.
 const WINDOWS_MIN: usize = 5;
+
+/// What can get worse while all requests are good: rates of counters, and shares of them.
+const COUNTED: [(&str, &str); 6] = [
+    ("checks", "checks_failed"),
+    ("ws_sessions", "ws_sessions_dropped"),
+    ("sse_sessions", "sse_sessions_dropped"),
+    ("ws_msgs_received", ""),
+    ("sse_events", ""),
+    ("grpc_streams_msgs_received", ""),
+];
 
 /// What changed from some runs to others.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -95,7 +105,15 @@ pub enum Change {
 #[derive(Clone, Copy)]
 enum Subject<'a> {
     Job(Family),
-    Step { workflow: &'a str, step: &'a str },
+    /// A counter of the job, taken as requests of which those of another counter have failed.
+    Counted {
+        all: &'a str,
+        failed: &'a str,
+    },
+    Step {
+        workflow: &'a str,
+        step: &'a str,
+    },
 }
 
 impl Comparison {
@@ -104,11 +122,7 @@ impl Comparison {
         let sides = [before, after];
         let (mut totals, mut steps) = (Vec::new(), Vec::new());
         if let (Some(first), false) = (before.first(), after.is_empty()) {
-            for Requests { family, .. } in Requests::among(&first.results.metrics) {
-                let of =
-                    |figure: Figure| (family.named(figure.metric()), Subject::Job(family), figure);
-                totals.extend(Figure::ALL.map(of));
-            }
+            totals = Subject::of_job(first);
             // Steps have no windows, so a single run says nothing of how they vary.
             let has_steps = first.steps().count() > 1 && before.len() + after.len() > 2;
             for (workflow, step, _) in first.steps().filter(|_| has_steps) {
@@ -219,10 +233,34 @@ impl Figure {
 }
 
 impl Subject<'_> {
+    /// The rows of the whole job.
+    fn of_job(run: &Summary) -> Vec<(String, Self, Figure)> {
+        let mut rows = Vec::new();
+        for Requests { family, .. } in Requests::among(&run.results.metrics) {
+            // Where things stay open, more requests may be no more than opening them again.
+            let stays_open = matches!(family, Family::Socket | Family::Events);
+            let figures = Figure::ALL.into_iter().filter(|of| !stays_open || *of != Figure::Rate);
+            rows.extend(figures.map(|of| (family.named(of.metric()), Self::Job(family), of)));
+        }
+        for (all, failed) in COUNTED.into_iter().filter(|(all, _)| count(run, all) > 0) {
+            let (name, figure) =
+                if failed.is_empty() { (all, Figure::Rate) } else { (failed, Figure::Failed) };
+            rows.push((name.to_owned(), Self::Counted { all, failed }, figure));
+        }
+        rows
+    }
+
     fn requests(self, run: &Summary) -> Option<Requests> {
         match self {
             Self::Job(family) => {
                 Requests::among(&run.results.metrics).find(|of| of.family == family)
+            }
+            Self::Counted { all, failed } => {
+                let [count, failed] = [all, failed].map(|name| count(run, name));
+                // None at all has no logarithm, and is the worst that can happen.
+                let rate = (count as f64).max(0.5) / run.config.duration.max(1e-3);
+                let (family, duration, latency) = (Family::Http, None, None);
+                Some(Requests { family, count, rate, judged: count, failed, duration, latency })
             }
             Self::Step { workflow, step } => {
                 let found =
@@ -230,6 +268,15 @@ impl Subject<'_> {
                 found.map(|(.., requests)| requests)
             }
         }
+    }
+}
+
+fn count(run: &Summary, name: &str) -> u64 {
+    let checks = run.results.checks.results.iter();
+    match name {
+        "checks" => checks.map(|check| check.passes + check.fails).sum(),
+        "checks_failed" => checks.map(|check| check.fails).sum(),
+        _ => count_of(&run.results.metrics, name),
     }
 }
 

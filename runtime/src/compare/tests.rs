@@ -1,7 +1,7 @@
 use hyperscale_core::plan::Draws;
 
 use super::*;
-use crate::summary::{Values, tests::summary};
+use crate::summary::{Counter, Metric, Values, tests::summary};
 
 /// Makes runs whose times vary by 2 %, each figure by itself: the worst case for false alarms.
 #[derive(Default)]
@@ -87,4 +87,16 @@ fn failures_count_though_they_are_fast() {
     assert_eq!(compared.change, Change::Worse);
     let text = compared.text(false);
     assert!(text.contains("+1.99pt") && text.contains("different loads"), "{text}");
+}
+
+#[test]
+fn a_feed_that_fell_silent_is_worse_though_its_requests_are_good() {
+    let fed = |messages: u64| {
+        let mut run = summary();
+        let values = Values::Counter(Counter { count: messages.into(), rate: 0.0 });
+        let metric = Metric { name: "sse_events".into(), values, ..run.results.metrics[0].clone() };
+        run.results.metrics.push(metric);
+        vec![run; 3]
+    };
+    assert_eq!(Comparison::of(&fed(45), &fed(0)).change, Change::Worse);
 }

@@ -41,7 +41,7 @@ pub(super) fn inline(raw: &mut RawPlan, folder: &Path) -> Result<(), PlanError> 
         let url = if name == REFLECT { &plan.base_url } else { name };
         let refused = |why| {
             let error = wrong("proto", format!("{url} does not say what it has: {why}"));
-            error.with_hint("name a `.proto` file")
+            error.with_hint("name a `.proto` file; it is asked without what `setup` captures")
         };
         let files = reflection::ask(url, &plan, &services).map_err(refused)?;
         pool.add_file_descriptor_protos(files).map_err(|error| refused(error.to_string()))?;

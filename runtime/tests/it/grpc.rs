@@ -285,3 +285,32 @@ thresholds:
     let told = run_in(protos(), &plan);
     assert!(told.is_good, "{}", told.text);
 }
+
+#[test]
+fn a_subscription_that_is_cut_off_is_good_unless_its_target_said_nothing() {
+    let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let cases = [(server(), "60s", 6, 0), (frozen.local_addr().unwrap(), "300ms", 0, 1)];
+    for (address, timeout, messages, failed) in cases {
+        let plan = format!(
+            "base_url: http://{address}
+proto: hello.proto
+workflows:
+  w:
+    executor: ramping-vus
+    start_vus: 2
+    stages: 1s:2, 1ms:0, 500ms:0
+    graceful_ramp_down: 0s
+    flow:
+      - grpc: hello.Hello/Repeat
+        json: {{greeting: for ever, user_id: 3}}
+        timeout: {timeout}
+        expect: {{status: DEADLINE_EXCEEDED}}
+thresholds:
+  grpc_req_failed: [rate=={failed}]
+  grpc_streams_msgs_received: [count=={messages}]
+"
+        );
+        let told = run_in(protos(), &plan);
+        assert_eq!(told.text.matches("✓ '").count(), 2, "{}", told.text);
+    }
+}

@@ -22,6 +22,9 @@ impl FromStr for Address {
             _ => ("http", url),
         };
         let scheme = scheme.to_ascii_lowercase();
+        if matches!(scheme.as_str(), "ws" | "wss") {
+            return Err("a WebSocket needs a plan, as bins/examples/chat.yaml".to_owned());
+        }
         if !matches!(scheme.as_str(), "http" | "https") {
             return Err(format!("`{scheme}://` is not built, write `http://`"));
         }
@@ -61,7 +64,8 @@ mod tests {
     #[test]
     fn what_cannot_be_asked_for_is_refused_with_what_can() {
         let cases = [
-            ("ws://h/", "`ws://` is not built, write `http://`"),
+            ("ws://h/", "needs a plan"),
+            ("ftp://h/", "`ftp://` is not built, write `http://`"),
             ("ann:pw@h/a", "and `http://h/a`"),
             (":8080/a", "write `http://localhost:8080/a`"),
             ("/a", "write `http://localhost/a`"),

@@ -33,7 +33,7 @@ use memchr::memmem::Finder;
 use crate::files::Table;
 use crate::load::grpc::{Method, Methods};
 use crate::load::http::failure::Failure;
-use crate::load::http::response::{Asked, Recent, ResponseParser};
+use crate::load::http::response::{Asked, ResponseParser};
 use capture::Found;
 use cookies::Jar;
 use known::{links, settled};
@@ -274,10 +274,10 @@ fn compile(
                 || !credentials.is_empty()
                 || from().any(|of| matches!(of, CaptureFrom::Header(_))),
             keep_body: is_told
-                || method.as_ref().is_some_and(|one| text.is_some() || one.has_streams())
+                || method.is_some() && text.is_some()
                 || from().any(CaptureFrom::is_in_body),
             text,
-            recent: Recent::default(),
+            ..Asked::default()
         },
         method,
         templates,

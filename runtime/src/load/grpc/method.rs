@@ -13,13 +13,11 @@ use prost_reflect::{
 };
 use serde_json::Value;
 
+use super::PREFIX;
 use super::fit::{self, HOLE};
 use crate::load::http::exchange::Exchange;
 use crate::load::http::failure::Failure;
 use crate::load::http::response::{Asked, ResponseParser};
-
-/// A message begins with whether it is compressed, and its length.
-const PREFIX: usize = 5;
 
 /// The field of a response that says how the call ended.
 const STATUS: &[u8] = b"\r\ngrpc-status:";
@@ -153,7 +151,7 @@ impl Method {
     }
 
     /// Reads how a call ended that HTTP was the carrier of, and puts the messages in JSON in the
-    /// place of their bytes; how many there were. `outlasts`: a stream is expected to be open
+    /// place of their bytes. `outlasts`: a stream is expected to be open
     /// still when the time of its call is over.
     pub(crate) fn read(
         &self,
@@ -161,17 +159,16 @@ impl Method {
         response: &mut ResponseParser,
         asked: &Asked,
         outlasts: bool,
-    ) -> u64 {
+    ) {
         let is_late = exchange.result.as_ref().is_err_and(|of| of.class == ErrorClass::Timeout);
-        if is_late && exchange.sent > 0 && self.0.is_server_streaming() {
+        // Who has said nothing at all may be frozen.
+        if is_late && exchange.received > 0 && self.0.is_server_streaming() {
             return self.so_far(exchange, response, asked, outlasts);
         }
         // Whoever answers something else speaks no gRPC.
-        let Ok(200) = exchange.result else { return 0 };
-        let read = self.answer(response, asked);
-        let count = read.as_ref().map_or(0, |(_, count)| *count);
-        exchange.result = read.map(|(status, _)| status);
-        count
+        if exchange.result == Ok(200) {
+            exchange.result = self.answer(response, asked);
+        }
     }
 
     /// The same of a stream whose time is over, as far as whole messages have come.
@@ -181,35 +178,31 @@ impl Method {
         response: &mut ResponseParser,
         asked: &Asked,
         outlasts: bool,
-    ) -> u64 {
+    ) {
         let (frames, _) = whole_frames(response.body());
-        let count = frames.len() as u64;
         if outlasts {
             let read =
                 json(&self.0.output(), true, &frames).map(|json| response.on_read(json, asked));
             let read = read.map_err(|why| Failure::made(ErrorClass::Body, why));
             exchange.result = read.map(|()| grpc::DEADLINE_EXCEEDED);
-        } else if count > 0 {
+        } else {
             exchange.result = Err(Failure::fixed(ErrorClass::Timeout, STILL_OPEN));
         }
-        count
     }
 
-    fn answer(&self, response: &mut ResponseParser, asked: &Asked) -> Result<(u16, u64), Failure> {
+    fn answer(&self, response: &mut ResponseParser, asked: &Asked) -> Result<u16, Failure> {
         let code = code(response.head()).ok_or(Failure::fixed(
             ErrorClass::Protocol,
             "the target ended the call without a `grpc-status`: does it speak gRPC?",
         ))?;
-        let mut count = 0;
         if asked.keep_body && !response.is_cut() {
             let wrong = |why| Failure::made(ErrorClass::Body, why);
             let frames = frames(response.body()).map_err(wrong)?;
-            count = frames.len() as u64;
             let json = json(&self.0.output(), self.0.is_server_streaming(), &frames);
             let json = json.map_err(wrong)?;
             response.on_read(json, asked);
         }
-        Ok((code, count))
+        Ok(code)
     }
 
     /// A request whose head is so long, with its messages in JSON.

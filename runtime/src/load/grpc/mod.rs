@@ -7,8 +7,13 @@
 //!
 //! Does not do: a stream on which one side waits for the other, and compressed messages.
 
+mod counter;
 mod fit;
 mod method;
 pub(crate) mod reflection;
 
+pub(crate) use counter::Counter;
 pub(crate) use method::{Method, Methods};
+
+/// A message begins with whether it is compressed, and its length.
+const PREFIX: usize = 5;

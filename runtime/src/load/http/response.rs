@@ -25,7 +25,7 @@ use head::{Fields, Length, Transfer};
 use search::Search;
 use state::{Framing, State};
 
-pub use asked::Asked;
+pub use asked::{Asked, Tap};
 pub(in crate::load) use chunk::Chunk;
 pub use error::ResponseError;
 pub(in crate::load) use head::lists;

@@ -53,8 +53,6 @@ pub(super) struct Browser {
     said: String,
     /// What the last request asked for whose response gives links.
     pub(super) path: Vec<u8>,
-    /// How many messages the last call of gRPC brought, if it was read.
-    pub(super) messages: u64,
 }
 
 fn method_of(request: &[u8]) -> &[u8] {
@@ -108,7 +106,6 @@ impl Browser {
             credentials: Vec::new(),
             said: String::new(),
             path: Vec::new(),
-            messages: 0,
         }
     }
 
@@ -181,23 +178,19 @@ impl Browser {
             Box::new(connection.from(run.sources.of(self.vu)))
         });
         loop {
-            run.on_request(self.of, Some(Underway { ordinal: request.ordinal, since: started }));
+            run.on_request(self.of, Some(Underway::new(request.ordinal, started)));
             let mut span = (started, started.saturating_add(left));
             if request.subscribes() {
-                // Cut off by the end of its run, it would take what it heard with it.
+                // Else it would take all of `graceful_stop`, and its checks would see nothing.
                 span.1 = span.1.min(run.issuing_ends().max(started + SUBSCRIBED_MIN));
             }
             let ended = connection.exchange(out, span, |now| run.permits(now)).await;
             if let Some(mut exchange) = ended {
                 let method = request.method.as_ref();
-                self.messages = method.map_or(0, |method| {
-                    method.read(
-                        &mut exchange,
-                        connection.response_mut(),
-                        out.asked,
-                        request.subscribes(),
-                    )
-                });
+                if let Some(method) = method {
+                    let response = connection.response_mut();
+                    method.read(&mut exchange, response, out.asked, request.subscribes());
+                }
                 if run.flow.told != Wanted::Nothing {
                     let who = wire_log::who(&run.slice.workflow, self.vu, request.ordinal);
                     let response = connection.response();

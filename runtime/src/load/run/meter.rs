@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use hyperscale_core::bounded::{BoundedMap, BoundedString, BoundedVec};
 use hyperscale_core::limits;
 use hyperscale_core::plan::expression::Value;
-use hyperscale_core::plan::{Handed, MetricKind, Record};
+use hyperscale_core::plan::{Handed, MetricKind, Record, grpc};
 use hyperscale_core::stats::{
     Busy, Causes, CheckTotals, ErrorClass, Errors, OwnRecorder, Recorder, StepTotals, Totals,
     WarmUp,
@@ -144,9 +144,19 @@ impl Meter {
     /// A VU was cut off, and with it perhaps a request, or several.
     pub(in crate::load) fn on_cut(&mut self, request: Option<Sent>, others: &[Option<Sent>]) {
         for sent in others.iter().copied().chain([request]).flatten() {
-            if let Some(step) = self.steps.get_mut(sent.ordinal) {
+            let Some(step) = self.steps.get_mut(sent.ordinal) else { continue };
+            if sent.subscribed == 0 {
                 step.interrupted += 1;
+                continue;
             }
+            // A subscription is meant to last until somebody ends it.
+            let heard = Exchange {
+                result: Ok(grpc::DEADLINE_EXCEEDED),
+                received: sent.subscribed,
+                waiting: crate::clock::now_ns().saturating_sub(sent.since),
+                ..Exchange::begun(sent.since)
+            };
+            step.on_exchange(&heard, &Checked::default(), None);
         }
     }
 

@@ -1,6 +1,7 @@
 //! What k6 counts of WebSockets and of streams, beside the steps that speak on them, and the same
 //! of Server-Sent Events.
 
+use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 
 use hyperscale_core::plan::session::Session;
@@ -8,8 +9,10 @@ use hyperscale_core::plan::{MetricKind, Word, grpc};
 
 use super::Run;
 use crate::load::flow::FlowRequest;
+use crate::load::grpc::Counter;
 use crate::load::http::exchange::Exchange;
 use crate::load::http::failure::Failure;
+use crate::load::http::response::Tap;
 use crate::load::session::{Came, Listener, Over};
 
 /// Hears what comes on what is open, also while its VU pauses, and that it is over.
@@ -77,10 +80,42 @@ pub(super) fn on_spoken(run: &Run, slot: u32, request: &FlowRequest, exchange: &
     }
 }
 
-/// A call of gRPC ended that had a stream, and sent and brought so many messages.
-pub(super) fn on_streamed(run: &Run, slot: u32, (sent, received): (u64, u64)) {
-    let counts = [(grpc::STREAMS, 1), (grpc::MSGS_SENT, sent), (grpc::MSGS_RECEIVED, received)];
-    count(run, slot, counts);
+/// Hears a call of gRPC that has a stream, so that its messages are counted in their own second,
+/// and whether or not the call ever ends.
+#[derive(Debug)]
+pub(super) struct Stream {
+    run: Weak<Run>,
+    /// The VU, and which of its visitors.
+    of: (u32, usize),
+    subscribes: bool,
+    counter: RefCell<Counter>,
+}
+
+impl Stream {
+    /// One that sends so many messages.
+    pub(super) fn begin(
+        run: &Rc<Run>,
+        of: (u32, usize),
+        call: &FlowRequest,
+        sent: u64,
+    ) -> Rc<Self> {
+        count(run, of.0, [(grpc::STREAMS, 1), (grpc::MSGS_SENT, sent), (grpc::MSGS_RECEIVED, 0)]);
+        let (run, subscribes) = (Rc::downgrade(run), call.subscribes());
+        Rc::new(Self { run, of, subscribes, counter: RefCell::default() })
+    }
+}
+
+impl Tap for Stream {
+    fn on_came(&self, bytes: u64, body: &[u8]) {
+        let (Some(run), (slot, visitor)) = (self.run.upgrade(), self.of) else { return };
+        count(&run, slot, [(grpc::MSGS_RECEIVED, self.counter.borrow_mut().on_bytes(body))]);
+        let mut state = run.state.borrow_mut();
+        let user =
+            state.users.get_mut(slot as usize).filter(|of| self.subscribes && !of.is_warm_up);
+        if let Some(sent) = user.and_then(|user| user.request(visitor).as_mut()) {
+            sent.subscribed += bytes;
+        }
+    }
 }
 
 fn count<'a>(run: &Run, slot: u32, counts: impl IntoIterator<Item = (&'a str, u64)>) {

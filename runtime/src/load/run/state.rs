@@ -101,6 +101,14 @@ pub(super) struct Slot {
 pub(in crate::load) struct Sent {
     pub(in crate::load) ordinal: usize,
     pub(in crate::load) since: u64,
+    /// Of a subscription, the bytes that came. With any, it has been answered whenever it ends.
+    pub(in crate::load) subscribed: u64,
+}
+
+impl Sent {
+    pub(in crate::load) const fn new(ordinal: usize, since: u64) -> Self {
+        Self { ordinal, since, subscribed: 0 }
+    }
 }
 
 impl Slot {
@@ -148,7 +156,8 @@ impl State {
             let all = user.others.iter_mut().chain([&mut user.request]);
             for request in all {
                 let waited = request.map_or(0, |sent| now.saturating_sub(sent.since));
-                if let Some(sent) = request.filter(|_| waited >= patience)
+                if let Some(sent) =
+                    request.filter(|sent| waited >= patience && sent.subscribed == 0)
                     && self.meter.on_unanswered(sent.ordinal, waited, user.is_warm_up)
                 {
                     *request = None;

@@ -11,7 +11,7 @@ use hyperscale_core::stats::ErrorClass;
 use super::Run;
 use super::browser::{Answer, Browser, Pools, Times};
 use super::memory::{Last, Memory, Recall};
-use super::sockets::{self, Tally};
+use super::sockets::{self, Stream, Tally};
 use super::state;
 use crate::clock::now_ns;
 use crate::load::flow::known::source;
@@ -102,15 +102,14 @@ impl Visitor {
         } else {
             let template = request.template(site);
             let bytes = template.constant().unwrap_or(&self.rendered);
+            if request.method.as_ref().is_some_and(Method::has_streams) {
+                let stream = Stream::begin(run, self.of, request, Method::count(&bytes[head..]));
+                self.browser.asked.get_or_insert_with(|| request.asked.clone()).tap = Some(stream);
+            }
             let sent = Sent { site, bytes, head, files: &self.files };
             self.browser.fetch(run, request, sent, times).await
         };
         let Answer { exchange, lost, site, due } = answer;
-        if request.method.as_ref().is_some_and(Method::has_streams) {
-            let sent = request.template(site).constant().unwrap_or(&self.rendered);
-            let messages = (Method::count(&sent[head..]), self.browser.messages);
-            sockets::on_streamed(run, self.of.0, messages);
-        }
         let of_socket = self.channel.as_deref().filter(|_| request.talk.word().is_some());
         let response = of_socket.map(Channel::response).or_else(|| self.browser.response(site));
         let Some(response) = response else { return (exchange.ended, false) };
@@ -195,7 +194,7 @@ impl Visitor {
         let message = &bytes[head..];
         let mut started = run.turn(started).await;
         let exchange = loop {
-            run.on_request(self.of, Some(state::Sent { ordinal: request.ordinal, since: started }));
+            run.on_request(self.of, Some(state::Sent::new(request.ordinal, started)));
             let span = (started, started.saturating_add(request.timeout_ns));
             let permits = |now| run.permits(now);
             let ended = if word == Word::Open {
@@ -285,7 +284,7 @@ impl Visitor {
         issue: &Issue,
         (times, error): (Times, TemplateError),
     ) {
-        let sent = state::Sent { ordinal: request.ordinal, since: times.started };
+        let sent = state::Sent::new(request.ordinal, times.started);
         run.on_request(self.of, Some(sent));
         if run.flow.told != Wanted::Nothing {
             let who = wire_log::who(&run.slice.workflow, self.browser.vu, request.ordinal);

@@ -144,7 +144,7 @@ impl Line {
         upload.on_queued(head);
         let rider = riders.add(id);
         std::mem::swap(&mut rider.parser, parser);
-        rider.begin(first);
+        rider.begin(first, out.asked.tap.clone());
         rider.on_queued(size, first + size as u64, ends);
         Seat { line: self.clone(), id }
     }

@@ -1,6 +1,7 @@
 //! A request on a connection that it shares with others, as the connection's own task sees it: what
 //! came for it, when, and how it ended.
 
+use std::rc::Rc;
 use std::task::Waker;
 
 use hyperscale_core::stats::ErrorClass;
@@ -8,7 +9,7 @@ use hyperscale_core::stats::ErrorClass;
 use super::client::Event;
 use crate::load::http::exchange::Exchange;
 use crate::load::http::failure::Failure;
-use crate::load::http::response::{ResponseError, ResponseParser};
+use crate::load::http::response::{ResponseError, ResponseParser, Tap};
 use crate::load::http::upload::Upload;
 
 /// How a request ended.
@@ -28,6 +29,7 @@ pub(super) struct Rider {
     pub(super) parser: Box<ResponseParser>,
     pub(super) waker: Option<Waker>,
     pub(super) ended: Option<Ride>,
+    tap: Option<Rc<dyn Tap>>,
     /// Where in all that is written on the connection it begins, and how far it goes yet.
     first: u64,
     last: u64,
@@ -48,6 +50,7 @@ impl Default for Rider {
             parser: Box::new(ResponseParser::new(0)),
             waker: None,
             ended: None,
+            tap: None,
             first: 0,
             last: 0,
             sent: 0,
@@ -62,8 +65,8 @@ impl Default for Rider {
 
 impl Rider {
     /// Another request, which begins there.
-    pub(super) fn begin(&mut self, first: u64) {
-        (self.waker, self.ended) = (None, None);
+    pub(super) fn begin(&mut self, first: u64, tap: Option<Rc<dyn Tap>>) {
+        (self.waker, self.ended, self.tap) = (None, None, tap);
         (self.first, self.last, self.sent, self.received) = (first, first, 0, 0);
         (self.written_at, self.answered_at) = (None, None);
     }
@@ -125,6 +128,13 @@ impl Rider {
             self.received += size as u64;
             self.answered_at.get_or_insert(now);
             self.read_at = now;
+        }
+        match (&self.tap, &event) {
+            (Some(tap), Event::Head(_)) => tap.on_came(size as u64, &[]),
+            (Some(tap), Event::Data(body)) if self.parser.status() == 200 => {
+                tap.on_came(size as u64, body)
+            }
+            _ => {}
         }
         match event {
             Event::Head(bytes) | Event::Data(bytes) if !bytes.is_empty() => {

@@ -21,4 +21,12 @@ pub struct Asked {
     pub text: Option<Rc<Finder<'static>>>,
     /// What the step's responses began with.
     pub recent: Recent,
+    /// Who hears a response of HTTP/2 as it comes.
+    pub tap: Option<Rc<dyn Tap>>,
+}
+
+/// Hears a response that may never end.
+pub trait Tap: std::fmt::Debug {
+    /// A frame of so many bytes came, with this of the body.
+    fn on_came(&self, bytes: u64, body: &[u8]);
 }
