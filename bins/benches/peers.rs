@@ -136,25 +136,26 @@ fn figures(folder: &Path, seconds: u64) -> Vec<Figure> {
 }
 
 /// gRPC beside our own HTTP/2 on the same path, and WebSockets beside `echo`.
-fn protocols(folder: &Path, seconds: u64) -> [Figure; 2] {
+fn protocols(folder: &Path, seconds: u64) -> [Figure; 3] {
     let proto = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/carts.proto");
     let options = format!("base_url: {SECURE_HTTP2}");
     let call = "flow: [{grpc: shop.Carts/Add, json: {user_id: 7}}]";
+    let grpc = |name, file, plain| Figure {
+        name,
+        ours: run(&folder.join("grpc.yaml"), seconds, &format!("{options}\nproto: {proto}"), call),
+        peer: run(&folder.join(file), seconds, &options, plain),
+        count: ours,
+    };
     let say =
         format!("on_start: [{{websocket: /}}], flow: [{{send: {}, receive: true}}]", echo::SAID);
     let itself = std::env::current_exe().unwrap();
     [
-        Figure {
-            name: "grpc, our http/2",
-            ours: run(
-                &folder.join("grpc.yaml"),
-                seconds,
-                &format!("{options}\nproto: {proto}"),
-                call,
-            ),
-            peer: run(&folder.join("h2.yaml"), seconds, &options, "flow: [{get: /shop.Carts/Add}]"),
-            count: ours,
-        },
+        grpc("grpc, our http/2 GET", "get.yaml", "flow: [{get: /shop.Carts/Add}]"),
+        grpc(
+            "grpc, our http/2 POST",
+            "post.yaml",
+            "flow: [{post: /shop.Carts/Add, body: 7 bytes}]",
+        ),
         Figure {
             name: "websocket, tungstenite",
             ours: run(

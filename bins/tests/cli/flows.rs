@@ -237,7 +237,7 @@ fn what_is_wrong_with_a_flow_is_said_with_its_place() {
         ("{repeat: 2, flow: [{get: /a}], get: /}", "a step is a request or a `repeat`, not both"),
         ("{loop: 3}", "`loop` is not built yet"),
         ("{parallel: []}", "1 to 32 requests are possible here"),
-        ("{parallel: [{think: 1s}]}", "only requests of HTTP are made at the same time"),
+        ("{parallel: [{think: 1s}]}", "only requests of HTTP and gRPC are made"),
         ("{if: 'json(\"$.a\")', flow: [{get: /}]}", "only a `check` looks into a response"),
     ];
     for (step, message) in cases {

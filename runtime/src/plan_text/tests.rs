@@ -117,7 +117,10 @@ fn hostile_texts_are_refused() {
         (inside, "p.yaml:6:12: anchors repeat too much"),
         (" ".repeat(TEXT_BYTES_MAX + 1), "p.yaml: 8388609 bytes, at most 8388608 are read"),
         (String::new(), "p.yaml:1:1: `base_url` is missing"),
-        ("[]".to_owned(), "p.yaml:1:1: expected a map, of names and their values"),
+        (
+            "[]".to_owned(),
+            "p.yaml:1:1: expected a map, of names and their values, like `{name: value}`",
+        ),
         ("name: \u{0}".to_owned(), "p.yaml:1:7: unexpected character: `\\u{0}'"),
     ];
     let found = cases.each_ref().map(|(text, _)| refusal(text));

@@ -6,7 +6,6 @@ use std::io::Read;
 use flate2::read::{GzDecoder, ZlibDecoder};
 use hyperscale_core::plan::{grpc, nearest};
 use hyperscale_core::stats::ErrorClass;
-use memchr::memmem;
 use prost_reflect::prost::Message as _;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions,
@@ -20,7 +19,7 @@ use crate::load::http::failure::Failure;
 use crate::load::http::response::{Asked, ResponseParser};
 
 /// The field of a response that says how the call ended.
-const STATUS: &[u8] = b"\r\ngrpc-status:";
+const STATUS: &[u8] = b"grpc-status:";
 
 /// As k6 shows messages: with all their fields.
 const SHOWN: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
@@ -275,8 +274,7 @@ const CUT: &str = "the response ends within a message";
 
 /// The code in the head of a response, or in its trailers.
 fn code(head: &[u8]) -> Option<u16> {
-    let at = memmem::rfind(head, STATUS)? + STATUS.len();
-    let line = head[at..].split(|byte| *byte == b'\r').next()?;
+    let line = head.rsplit(|byte| *byte == b'\n').find_map(|line| line.strip_prefix(STATUS))?;
     let code: u16 = str::from_utf8(line).ok()?.trim().parse().ok()?;
     // As gRPC says, a code that nobody knows is `UNKNOWN`.
     const UNKNOWN: u16 = 2;

@@ -168,10 +168,8 @@ async fn pace(run: &Rc<Run>, control: &mut watch::Receiver<Control>, mut alarm: 
             }
             wake = wake.min(ends);
         }
-        if run.is_present() {
-            wake = wake.min(run.permitted_until());
-        }
-        wake = wake.min(next_tick).max(now + NAP_NS);
+        let lapses = if run.is_present() { run.permitted_until() } else { u64::MAX };
+        wake = wake.min(lapses).min(next_tick).max(now + NAP_NS);
         run.arm(wake);
         let is_tick = wake == next_tick;
         tokio::select! {
