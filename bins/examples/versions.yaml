@@ -21,3 +21,6 @@ workflows:
     max_vus: 100
     flow:
       - {name: search, get: "/slow?ms=${env.WORK:-20}"}
+
+thresholds:
+  http_req_failed: ["rate<0.01"]

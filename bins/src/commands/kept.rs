@@ -16,6 +16,12 @@ use crate::output;
 pub(super) async fn compare(args: &Compare, color: bool) -> Result<Exit, Failure> {
     let before = runs(&args.before, &args.remote).await?;
     let comparison = Comparison::of(&before, &runs(&args.after, &args.remote).await?);
+    if comparison.rows.is_empty() {
+        let Compare { before, after, .. } = args;
+        let message =
+            format!("{before} and {after} have no figure in common: name runs of one plan");
+        return Err(Failure::other(message));
+    }
     match args {
         Compare { json: true, .. } => output::json(&comparison)?,
         Compare { markdown: true, .. } => output::text(&comparison.markdown())?,

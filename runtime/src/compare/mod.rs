@@ -258,7 +258,7 @@ impl Subject<'_> {
             Self::Counted { all, failed } => {
                 let [count, failed] = [all, failed].map(|name| count(run, name));
                 // None at all has no logarithm, and is the worst that can happen.
-                let rate = (count as f64).max(0.5) / run.config.duration.max(1e-3);
+                let rate = (count as f64).max(1e-3) / run.config.duration.max(1e-3);
                 let (family, duration, latency) = (Family::Http, None, None);
                 Some(Requests { family, count, rate, judged: count, failed, duration, latency })
             }

@@ -58,6 +58,9 @@ type Replies = Pin<Box<dyn Stream<Item = Result<Reply, Status>> + Send>>;
 
 async fn repeat(request: Request<Asked>) -> Result<Response<Replies>, Status> {
     let Asked { greeting, user_id, .. } = request.into_inner();
+    if greeting == "tired" {
+        return Err(Status::deadline_exceeded("upstream"));
+    }
     let never = stream::pending().take(usize::from(greeting == "for ever"));
     let replies = (0..user_id).map(move |user_id| Ok(Reply { reply: greeting.clone(), user_id }));
     Ok(Response::new(Box::pin(stream::iter(replies).chain(never))))
@@ -313,4 +316,11 @@ thresholds:
         let told = run_in(protos(), &plan);
         assert_eq!(told.text.matches("✓ '").count(), 2, "{}", told.text);
     }
+}
+
+#[test]
+fn a_subscription_has_failed_that_its_target_ends_with_the_expected_code() {
+    let call = "grpc: hello.Hello/Repeat, json: {greeting: tired}";
+    let told = run("hello.proto", &format!(" [{{{call}, expect: {{status: DEADLINE_EXCEEDED}}}}]"));
+    assert!(told.text.contains("by a deadline of its own   6 in w"), "{}", told.text);
 }

@@ -43,6 +43,7 @@ const OF_PLANS: &[(&str, &str)] = &[
     ("-o", "`--summary-export FILE`, or `--report FILE`"),
     ("-s", "`stages` in the plan, which may be `${env.STAGES}`"),
     ("-z", "`--duration`"),
+    ("--fail-if-worse", "`--summary-export FILE`, then `hyperscale compare --fail-if-worse`"),
     ("--insecure", "`insecure_skip_tls_verify: true` in the plan"),
     ("--insecure-skip-tls-verify", "`insecure_skip_tls_verify: true` in the plan"),
     ("--json", "`--summary json`"),

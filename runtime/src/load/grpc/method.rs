@@ -150,8 +150,8 @@ impl Method {
     }
 
     /// Reads how a call ended that HTTP was the carrier of, and puts the messages in JSON in the
-    /// place of their bytes. `outlasts`: a stream is expected to be open
-    /// still when the time of its call is over.
+    /// place of their bytes. `outlasts`: a stream is expected to be open still when the time of
+    /// its call is over.
     pub(crate) fn read(
         &self,
         exchange: &mut Exchange,
@@ -167,6 +167,11 @@ impl Method {
         // Whoever answers something else speaks no gRPC.
         if exchange.result == Ok(200) {
             exchange.result = self.answer(response, asked);
+        }
+        // No deadline is sent, so this one is the target's own.
+        if outlasts && exchange.result == Ok(grpc::DEADLINE_EXCEEDED) {
+            let cause = "the target ended the subscription, by a deadline of its own";
+            exchange.result = Err(Failure::fixed(ErrorClass::Reset, cause));
         }
     }
 
