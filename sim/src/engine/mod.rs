@@ -47,6 +47,12 @@ pub struct Scene<'a> {
 }
 
 impl Scene<'_> {
+    /// The target has a session of a run open whose permit is over: its successor may begin.
+    fn on_outlasted(&mut self, run: RunId) {
+        let detail = format!("{run:?} keeps a session open without a permit");
+        self.truth.broken.push(Violation::new(Inv::RunExclusive, detail));
+    }
+
     /// Writes down how a run did its duty. The last hunger that was written down may have gone on.
     fn on_duty(&mut self, place: usize, duty: &duty::Duty) {
         let clock = self.clock;

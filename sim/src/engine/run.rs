@@ -171,8 +171,7 @@ impl Run {
         while !self.is_over {
             self.cut_seconds(permit, scene, told);
             self.end_stages(permit, scene);
-            let is_present = || self.pacer.has_sessions() || self.users.iter().any(|of| of.is_open);
-            if self.cursor >= permit.until.as_nanos() && is_present() {
+            if self.cursor >= permit.until.as_nanos() {
                 self.interrupt(scene);
             }
             let wake = self.issue(permit, scene);
@@ -189,6 +188,10 @@ impl Run {
                 break;
             }
             self.cursor = next.max(self.cursor + 1).min(now);
+        }
+        let holds = |user: &User| user.holds_session(&self.script);
+        if self.cursor >= permit.until.as_nanos() && self.users.iter().any(holds) {
+            scene.on_outlasted(self.id);
         }
         scene.on_duty(self.place, &self.duty);
         let is_starving = self.is_starved && !self.told_starved;
@@ -216,7 +219,8 @@ impl Run {
     /// What one VU has open ends here.
     fn cut_off(&mut self, slot: u32, scene: &mut Scene<'_>) {
         let user = &mut self.users[slot as usize];
-        if user.hang_up(&self.script) {
+        // An engine minds idle VUs only on the word of its pacer.
+        if (user.is_open || self.pacer.has_sessions()) && user.hang_up(&self.script) {
             scene.truth.on_closed(self.place, scene.true_at(self.cursor));
         }
         if !std::mem::replace(&mut user.is_open, false) {

@@ -173,6 +173,11 @@ impl User {
         self.has_begun && !self.is_open && takes_leave && has_session
     }
 
+    /// Whether the target has something of it open, also between its iterations.
+    pub fn holds_session(&self, script: &Script) -> bool {
+        script.holds_sessions && self.settled.is_some()
+    }
+
     /// It is cut off. Whether the target sees a session of it end, which it has to open again.
     pub fn hang_up(&mut self, script: &Script) -> bool {
         script.holds_sessions && self.settled.take().is_some()
