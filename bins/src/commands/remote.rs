@@ -131,7 +131,8 @@ pub(crate) async fn result(remote: &Remote, job: &str, closing: Closing) -> Resu
 /// The summary of a job that has ended, with its windows unless they are lost or slow to come.
 pub(super) async fn summary(client: &mut Client, job: &str) -> Result<Summary, Failure> {
     let summary = client.result(job).await?;
-    let stats = tokio::time::timeout(WINDOWS_WITHIN, client.stats(job, "1s")).await;
+    let width = summary.window_width().to_string();
+    let stats = tokio::time::timeout(WINDOWS_WITHIN, client.stats(job, &width)).await;
     Ok(summary.with_windows(stats.ok().and_then(Result::ok)))
 }
 

@@ -113,7 +113,7 @@ async fn run(
     running.progress.step_back();
     let mut summary = outcome?;
     summary.metadata.machine = Some(doctor::machine());
-    let stats = api::stats::of(cluster.gate(), &summary.config.job).await;
+    let stats = api::stats::of(cluster.gate(), &summary.config.job, summary.window_width()).await;
     let exit = Exit::of(&summary, running.cancels > 0);
     Ok((summary.with_windows(stats), exit))
 }

@@ -115,7 +115,7 @@ pub(super) async fn result(api: Api, Path(id): Path<String>) -> Answer<Json<Summ
 pub(super) async fn report(api: Api, Path(id): Path<String>) -> Answer<Html<String>> {
     let job = job_id(&id)?;
     let Json(summary) = result(api.clone(), Path(id)).await?;
-    let stats = match api.stats(job, 1).await {
+    let stats = match api.stats(job, summary.window_width()).await {
         // The result outlives them, and is worth a report by itself.
         Err(problem) if problem.status == StatusCode::GONE => None,
         stats => Some(stats?),

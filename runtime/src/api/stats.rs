@@ -157,10 +157,10 @@ pub(super) async fn stats(
     api.stats(job, width(asked.window.as_deref())?).await.map(Json)
 }
 
-/// What a job of a gate in this process measured, as finely as it is kept; `None` if it is not.
-pub async fn of(gate: Gate, job: &str) -> Option<JobStats> {
+/// What a job of a gate in this process measured, in windows so wide; `None` if it is lost.
+pub async fn of(gate: Gate, job: &str, width: u32) -> Option<JobStats> {
     let (_never, stopping) = tokio::sync::watch::channel(false);
-    Api::new(gate, Others::new(), stopping).stats(job_id(job).ok()?, WIDTH).await.ok()
+    Api::new(gate, Others::new(), stopping).stats(job_id(job).ok()?, width).await.ok()
 }
 
 impl Api {

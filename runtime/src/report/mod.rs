@@ -132,7 +132,7 @@ fn timeline(summary: &Summary) -> Markup {
         div.charts { @for (id, title) in charts { (chart(id, title)) } }
         p.aside {
             "A red band is a declared loss, a grey one a time that not every shard reported in "
-            "time. What lies more than a minute before the end is kept in wider windows. "
+            "time. Runs of more than a minute have windows of ten seconds or more. "
             span.screen { "Drag to zoom, double-click to go back." }
         }
         @for workflow in all {

@@ -58,6 +58,16 @@ impl Summary {
         }
     }
 
+    /// How wide its windows are to be, seconds: as wide as most of them are kept. Finer ones vary
+    /// more, and would make every long run seem to end in trouble.
+    pub fn window_width(&self) -> u32 {
+        match self.config.duration {
+            ..120.0 => 1,
+            120.0..7_200.0 => 10,
+            _ => 60,
+        }
+    }
+
     /// The same with what the job measured over time, if that is still known.
     pub fn with_windows(mut self, stats: Option<JobStats>) -> Self {
         for measured in stats.into_iter().flat_map(|stats| stats.workflows) {
