@@ -231,9 +231,7 @@ impl WorkflowResult {
 
     /// Whether load of it ran, or may have run and is declared lost.
     pub fn has_begun(&self) -> bool {
-        let Totals { iterations, interrupted, dropped, warm_up, .. } = *self.totals;
-        let has_done = [iterations, interrupted, dropped, warm_up.iterations] != [0; 4];
-        has_done || !self.lived().is_empty() || !self.losses.is_empty()
+        self.totals.has_iterations() || !self.lived().is_empty() || !self.losses.is_empty()
     }
 }
 

@@ -88,7 +88,8 @@ impl<'a> WorkflowTotals<'a> {
             workflow: view.workflow,
             totals: &view.totals,
             lived: view.lived,
-            has_begun: !view.lived.is_empty(),
+            has_begun: !view.lived.is_empty()
+                || (view.status.is_terminal() && view.totals.has_iterations()),
             planned_ms: 0,
             covered_ms: 0,
         }

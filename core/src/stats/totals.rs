@@ -48,6 +48,13 @@ pub struct Totals {
     pub own: Own,
 }
 
+impl Totals {
+    /// Whether an iteration ended or was dropped, be it in the warm-up.
+    pub fn has_iterations(&self) -> bool {
+        [self.iterations, self.interrupted, self.dropped, self.warm_up.iterations] != [0; 4]
+    }
+}
+
 /// What came of one of a step's checks.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct CheckTotals {
