@@ -178,6 +178,8 @@ pub enum Refusal {
         /// Come back after this.
         retry_after: Duration,
     },
+    /// The disk of this gate is full or hangs; nothing was done, ask another gate or later.
+    DiskStalled,
 }
 
 /// One line about a job.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::consensus::ConsensusConfig;
+use crate::gate::models::Retention;
 use crate::health::HealthConfig;
 use crate::ids::NodeId;
 use crate::plan::THREAD_ROOM;
@@ -32,12 +33,15 @@ impl Default for LeaseConfig {
 }
 
 impl LeaseConfig {
+    /// The shortest time to live.
+    pub const TTL_MIN: Duration = Duration::from_millis(100);
+
     /// Checks the ranges.
     ///
     /// # Errors
     /// The first field out of range.
     pub fn check(self) -> Result<Self, ConfigError> {
-        if self.ttl < Duration::from_millis(100) || self.ttl > Duration::from_secs(300) {
+        if self.ttl < Self::TTL_MIN || self.ttl > Duration::from_secs(300) {
             return Err(ConfigError {
                 field: "lease.ttl",
                 value: format!("{:?}", self.ttl),
@@ -93,6 +97,8 @@ pub struct GateConfig {
     pub health: HealthConfig,
     /// What it takes from clients.
     pub admission: AdmissionConfig,
+    /// What it keeps of jobs that have ended.
+    pub retention: Retention,
     /// Its stored files.
     pub files: FilesConfig,
 }
@@ -234,6 +240,7 @@ impl GateConfig {
             membership: MembershipConfig::default(),
             health: HealthConfig::default(),
             admission: AdmissionConfig::default(),
+            retention: Retention::default(),
             files: FilesConfig::ON_DISK,
         }
     }

@@ -22,6 +22,8 @@ use crate::time::Instant;
 
 /// Failures in a row that evict an address.
 const FAILURES_MAX: u32 = 3;
+/// Weights above this are scaled down.
+const LOTS_MAX: u16 = 256;
 /// How long an evicted address stays behind the others.
 const EVICTED: Duration = Duration::from_secs(30);
 
@@ -30,6 +32,8 @@ const EVICTED: Duration = Duration::from_secs(30);
 pub struct Endpoint {
     /// The nearer the lower: the priority of a service record, or a locality.
     pub tier: u16,
+    /// Within its tier it comes first for a share of choosers that goes by this.
+    pub weight: u16,
     /// Where it is.
     pub address: String,
 }
@@ -63,7 +67,11 @@ impl Chooser {
         let mut all: Vec<Endpoint> = candidates.into_iter().collect();
         all.sort_by_key(|of| (of.address.clone(), of.tier));
         all.dedup_by(|a, b| a.address == b.address);
-        all.sort_by_key(|of| (of.tier, digest::of(&(key, &of.address))));
+        // An address draws as many lots as it weighs, and its best one counts.
+        let heaviest = all.iter().map(|of| of.weight).max().unwrap_or(0);
+        let lots = |of: &Endpoint| 0..of.weight.div_ceil(heaviest.div_ceil(LOTS_MAX).max(1)).max(1);
+        let best = |of: &Endpoint| lots(of).map(|lot| digest::of(&(key, &of.address, lot))).min();
+        all.sort_by_cached_key(|of| (of.tier, best(of)));
         all.truncate(ADDRESSES_MAX);
         self.records.retain(|address, _| all.iter().any(|of| of.address == *address));
         self.sticky.take_if(|sticky| !all.iter().any(|of| of.address == *sticky));
@@ -139,8 +147,11 @@ mod tests {
     }
 
     fn candidates(tiers: &[(u16, &str)]) -> Vec<Endpoint> {
-        let of =
-            |(tier, address): &(u16, &str)| Endpoint { tier: *tier, address: (*address).into() };
+        let of = |(tier, address): &(u16, &str)| Endpoint {
+            tier: *tier,
+            weight: 0,
+            address: (*address).into(),
+        };
         tiers.iter().map(of).collect()
     }
 
@@ -150,6 +161,22 @@ mod tests {
     }
 
     const FIVE: [(u16, &str); 5] = [(1, "a"), (1, "b"), (1, "c"), (1, "d"), (0, "near")];
+
+    #[test]
+    fn choosers_spread_by_weight() {
+        let is_heavy_first = |key: &u64| {
+            let mut chooser = Chooser::new(*key);
+            let of = |(weight, address): (u16, &str)| Endpoint {
+                tier: 0,
+                weight,
+                address: address.into(),
+            };
+            chooser.on_resolved([(900, "heavy"), (100, "light")].map(of));
+            order(&chooser, 0)[0] == "heavy"
+        };
+        let heavy = (0..1_000).filter(is_heavy_first).count();
+        assert!((860..940).contains(&heavy), "{heavy}");
+    }
 
     #[test]
     fn near_tiers_first_choosers_differ_and_each_is_stable() {
@@ -199,7 +226,8 @@ mod tests {
         chooser.on_failed(Instant::from_nanos(0), "gone");
         chooser.on_resolved(candidates(&[(1, "x"), (1, "y")]));
         assert!(chooser.records.is_empty() && chooser.sticky.is_none() && !chooser.is_empty());
-        let many: Vec<_> = (0..200).map(|n| Endpoint { tier: n, address: n.to_string() }).collect();
+        let many: Vec<_> =
+            (0..200).map(|n| Endpoint { tier: n, weight: 0, address: n.to_string() }).collect();
         chooser.on_resolved(many);
         assert_eq!(chooser.candidates.len(), ADDRESSES_MAX);
         assert_eq!(order(&chooser, 0)[0], "0");

@@ -8,7 +8,7 @@
 
 use serde::Serialize;
 
-use crate::api::{Reply, Update};
+use crate::api::{Refusal, Reply, Update};
 use crate::ids::{CallId, FileHash, JobId, Lsn, NodeId, RunId};
 use crate::invariant::Violation;
 use crate::journal::{Record, Snapshot};
@@ -200,6 +200,15 @@ impl Effects {
     /// Answers a call once everything appended so far is durable.
     pub fn reply(&mut self, call: CallId, reply: impl Into<Reply>) {
         self.push(Effect::Reply { call, reply: Box::new(reply.into()), after: self.appended });
+    }
+
+    /// Refuses a call at once, for a reason that says nothing of what is stored.
+    pub fn refuse(&mut self, call: CallId, refusal: Refusal) {
+        self.push(Effect::Reply {
+            call,
+            reply: Box::new(Reply::Refused(refusal)),
+            after: Lsn::new(0),
+        });
     }
 
     /// Tells the watchers of a job once everything appended so far is durable.

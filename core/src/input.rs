@@ -50,6 +50,9 @@ pub enum Input {
     },
     /// The node's stored files changed.
     File(FileNews),
+    /// The time of a node that drains is nearly up: what it could not hand over ends now, so that
+    /// what was measured is not lost with it.
+    Quit,
 }
 
 /// What became of a stored file.

@@ -89,6 +89,11 @@ invariants! {
     HandedOn = "handed-on",
     FilesHeld = "files-held",
     ArchiveKept = "archive-kept",
+    TotalsSaved = "totals-saved",
+    ResultTrue = "result-true",
+    LeaderYields = "leader-yields",
+    KeysAge = "keys-age",
+    StopObeyed = "stop-obeyed",
 }
 
 /// A broken invariant.

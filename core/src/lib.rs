@@ -30,6 +30,7 @@ mod fixed;
 pub mod flow;
 pub mod gate;
 pub mod health;
+pub mod hold;
 pub mod ids;
 pub mod input;
 pub mod invariant;

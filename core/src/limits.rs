@@ -130,7 +130,15 @@ pub const CHUNK_BYTES_MAX: usize = 1 << 20;
 /// Committed entries that a member keeps for those that lag.
 pub const RETAINED_MAX: usize = 65_536;
 /// Their bytes.
-pub const RETAINED_BYTES_MAX: usize = 16 << 20;
+pub const RETAINED_BYTES_MAX: usize = 2 << 20;
+/// Their bytes at a leader, while a member that answers needs them.
+pub const NEEDED_BYTES_MAX: usize = 64 << 20;
+/// Bytes of committed entries after which a snapshot is taken, however few they are.
+pub const CHECKPOINT_BYTES: usize = 4 << 20;
+/// Messages and updates that wait for a node's disk; further ones are dropped.
+pub const HELD_MAX: usize = 4096;
+/// Their encoded bytes.
+pub const HELD_BYTES_MAX: usize = 64 << 20;
 /// Entries of a leader's log that are not committed, above which it takes no forwarded ones.
 pub const UNCOMMITTED_MAX: u64 = 8192;
 /// Submissions of a node that are not committed.
@@ -146,6 +154,8 @@ pub const READS_MAX: usize = 4096;
 pub const PARTS_MAX: usize = 64;
 /// Buckets of all histograms in a datacenter's ledger; above, the most of them become coarser.
 pub const PARTS_CELLS_MAX: usize = 8 * TOTALS_CELLS_MAX;
+/// Encoded bytes of what a datacenter's ledger has of the totals of open runs.
+pub const SAVED_BYTES_MAX: usize = 16 << 20;
 /// Ended or never accepted parts a manager remembers so that they do not come back; the oldest
 /// jobs' go first.
 pub const TOMBSTONES_MAX: usize = 100_000;
@@ -180,6 +190,8 @@ pub const KEYS_MAX: usize = 100_000;
 pub const UPDATES_MAX: usize = 1024;
 /// Updates of all jobs kept; the oldest of the longest list goes first.
 pub const UPDATES_ALL_MAX: usize = 4096;
+/// Bytes of memory that they take, histograms aside.
+pub const UPDATES_BYTES_MAX: usize = 16 << 20;
 /// Submissions of a gate that are not answered yet.
 pub const CALLS_DISPATCH_MAX: u32 = 1000;
 /// Questions about one job that are not answered yet.
@@ -299,8 +311,9 @@ const _: () = assert!(
         + PARTS_MAX * WORKFLOWS_MAX * CAUSES_MAX * (CAUSE_BYTES_MAX + 16)
         + PARTS_MAX * CHECKS_ALL_MAX * (EXAMPLE_BYTES_MAX + 20)
         + PARTS_MAX * HANDED_ALL_MAX * (HANDED_BYTES_MAX + 8)
-        + TOMBSTONES_MAX * 32
-        <= SNAPSHOT_MAX / 4 * 3
+        + TOMBSTONES_MAX * 42
+        + SAVED_BYTES_MAX
+        <= SNAPSHOT_MAX / 8 * 7
 );
 const _: () = assert!(RECORD_MAX * 2 <= JOB_HISTORY_BYTES_MAX);
 const _: () = assert!(RECORD_MAX * 2 <= RESULTS_LIVE_BYTES_MAX);

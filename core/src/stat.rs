@@ -42,6 +42,10 @@ stats! {
     Committed = "committed",
     /// Snapshots taken.
     Checkpointed = "checkpointed",
+    /// Syncs that lasted so long that the node took no work.
+    DiskStalled = "disk_stalled",
+    /// Totals of open runs that were committed.
+    TotalsSaved = "totals_saved",
     /// Stored files that came.
     FileStored = "file_stored",
     /// Stored files that were damaged, or could not be written.

@@ -118,6 +118,8 @@ pub struct Sampling {
     pub memory_max: Option<u64>,
 }
 
+/// So long before the time of a node that drains is up it ends what it still has.
+const LAST_WORDS: Duration = Duration::from_secs(5);
 /// Where a node's stored files are, beside its journal.
 const FILES: &str = "files";
 const FILES_FAILED: &str = "the stored files";
@@ -398,10 +400,17 @@ pub async fn until_stopped<F: Future<Output = ()>>(
     }
     tracing::info!("draining; a second signal ends at once");
     running.drain().await;
+    let inbox = running.inbox.clone();
+    let time_up = async {
+        let last_words = LAST_WORDS.min(patience / 3);
+        tokio::time::sleep(patience - last_words).await;
+        let quit = tokio::time::timeout(last_words, inbox.send(Input::Quit));
+        tokio::join!(quit, tokio::time::sleep(last_words))
+    };
     tokio::select! {
         ended = running.ended() => ended,
         () = stop() => Ok(()),
-        () = tokio::time::sleep(patience) => {
+        _ = time_up => {
             tracing::warn!(?patience, "not drained in time; ending all the same");
             Ok(())
         }

@@ -1,16 +1,23 @@
 //! What is printed about a case: its shape, its verdict, and on failure a card that is enough to
 //! start looking.
 
+mod subjects;
+
 use std::fmt::Write as _;
 
 use hyperscale_core::stat::Stat;
 
 use crate::case::Case;
+use crate::faults::Fault;
 use crate::layout::Layout;
-use crate::names::name;
+use crate::names::{name, told};
 use crate::world::{CaseResult, Failure, TraceLine};
 
-const LINES: usize = 24;
+pub use subjects::Subjects;
+
+const LINES: usize = 60;
+/// Of more faults than this a card has no list.
+const FAULTS: usize = 12;
 const LINE_CHARS: usize = 240;
 
 /// The shape of a case in a few lines.
@@ -49,6 +56,19 @@ pub fn shape(case: &Case) -> String {
     text
 }
 
+/// The faults of a case, if they are few.
+pub fn faults(case: &Case) -> String {
+    if case.faults.len() > FAULTS {
+        return format!("{} faults\n", case.faults.len());
+    }
+    let line = |(at, fault): &(u64, Fault)| {
+        let fault: String =
+            told(&case.layout, &format!("{fault:?}")).chars().take(LINE_CHARS).collect();
+        format!("fault at {:.6} s: {fault}\n", seconds(*at))
+    };
+    case.faults.iter().map(line).collect()
+}
+
 /// One line about a verdict that passed.
 pub fn passed(verdict: &CaseResult, wall_ns: u128) -> String {
     let per_second = u128::from(verdict.events) * 1_000_000_000 / wall_ns.max(1);
@@ -71,17 +91,26 @@ pub fn passed(verdict: &CaseResult, wall_ns: u128) -> String {
 }
 
 /// The card of a failure: the promise, the seed, what led to it, and how to see it again.
-pub fn failed(verdict: &CaseResult, failure: &Failure, lines: &[TraceLine], again: &str) -> String {
+pub fn failed(
+    verdict: &CaseResult,
+    failure: &Failure,
+    lines: &[TraceLine],
+    again: Option<&str>,
+) -> String {
     let layout = &verdict.layout;
+    let subjects = Subjects::of(layout, failure);
+    let about: String = subjects.0.iter().map(|one| format!(" --about {one}")).collect();
     let mut text = String::new();
     let _ = writeln!(text, "FAIL seed {} hash {:016x}", verdict.seed, verdict.hash);
     let _ = writeln!(text, "oracle   {}", failure.violation.inv.id());
     let _ = writeln!(text, "found    {}", failure.violation.detail);
     let node = failure.host.map_or("no node".to_owned(), |host| name(layout, host.into()));
     let _ = writeln!(text, "at       {:.6} s, {node}", seconds(failure.at));
-    let _ = writeln!(text, "repeat   {again}");
-    let _ = writeln!(text, "last events of the node and of those it talked to:");
-    let near: Vec<&TraceLine> = lines.iter().filter(|line| is_near(line, failure)).collect();
+    if let Some(again) = again {
+        let _ = writeln!(text, "repeat   {again}{about}");
+    }
+    let _ = writeln!(text, "faults, and the first and last of each kind of event about it:");
+    let near = subjects.story(layout, lines);
     for line in near.iter().skip(near.len().saturating_sub(LINES)) {
         let short: String = line.text.chars().take(LINE_CHARS).collect();
         let name = name(layout, line.place);
@@ -104,12 +133,4 @@ pub fn layout(layout: &Layout) -> String {
 /// A true time in seconds, for people.
 pub fn seconds(ns: u64) -> f64 {
     ns as f64 / 1e9
-}
-
-/// Routine heartbeats of other nodes are left out.
-fn is_near(line: &TraceLine, failure: &Failure) -> bool {
-    let own = failure.host.is_none_or(|host| line.place == host.into());
-    let is_beat = line.text.starts_with("-> ") && line.text.contains(" Heartbeat");
-    let routine = ["<- Wake", "<- Engine(Progressed"];
-    own || !is_beat && !routine.iter().any(|start| line.text.starts_with(start))
 }

@@ -1,14 +1,17 @@
 //! A case: everything a seed draws before the first event.
 
+mod epochs;
+mod settings;
+
 use std::time::Duration;
 
 use hyperscale_core::config::{
-    AdmissionConfig, DatacenterConfig, FilesConfig, GateConfig, LeaseConfig, ManagerConfig,
-    MembershipConfig, WorkerConfig,
+    DatacenterConfig, GateConfig, LeaseConfig, ManagerConfig, MembershipConfig, WorkerConfig,
 };
 use hyperscale_core::consensus::ConsensusConfig;
 use hyperscale_core::flow::WINDOW;
-use hyperscale_core::health::HealthConfig;
+use hyperscale_core::ids::Boot;
+use hyperscale_core::invariant::Inv;
 use hyperscale_core::lease::grantor_wait;
 use hyperscale_core::plan::{Plan, THREAD_ROOM};
 
@@ -23,6 +26,9 @@ use crate::network::Weather;
 use crate::plans;
 use crate::streams::{Cursor, Stream, Streams};
 use crate::world::Director;
+
+pub use epochs::EPOCHS;
+use settings::{RETUNED, UNHEARD, configs, room};
 
 const MS: u64 = 1_000_000;
 
@@ -59,6 +65,8 @@ pub struct Case {
     pub side_requests: Vec<SideRequest>,
     /// Faults in the order of their times.
     pub faults: Faults,
+    /// A death between effects comes before the one at this place; `None`: it is drawn.
+    pub fatal_effect: Option<usize>,
     /// When faults stop, true time.
     pub calm_from: u64,
     /// What every gate's configuration has in common.
@@ -70,6 +78,11 @@ pub struct Case {
 impl Case {
     /// What `seed` draws, without some classes.
     pub fn drawn(seed: u64, without: &[Class]) -> Self {
+        Self::lasting(seed, without, None)
+    }
+
+    /// The same as a case that ages for so many epochs; `None`: if the seed draws that.
+    pub fn lasting(seed: u64, without: &[Class], epochs: Option<u16>) -> Self {
         let streams = Streams::new(seed);
         let mut top = streams.cursor(Stream::Topology, 2);
         let least = 1 + u16::from(Class::is_sparse(streams));
@@ -80,7 +93,8 @@ impl Case {
             several if Class::is_sparse(streams) => several.first_datacenter(),
             layout => layout,
         };
-        Self::of_layout(seed, without, layout)
+        let is_aged = ClientProfile::of(streams, layout) == ClientProfile::Aged;
+        epochs::aged(Self::of_layout(seed, without, layout), epochs.or(is_aged.then_some(EPOCHS)))
     }
 
     /// What `seed` draws beside its layout.
@@ -106,6 +120,9 @@ impl Case {
             drift_ppm: top.pick(&[10_000, 50_000, 200_000, 200_000]),
         };
         let (mut gate, mut manager) = configs(streams, &mut top, lease);
+        if classes.contains(&Class::Retune) {
+            settings::lengthen(&mut gate, &mut manager);
+        }
         let profile = ClientProfile::of(streams, layout);
         if profile == ClientProfile::GatesCutOff {
             manager.gate_silence = Duration::from_millis(1_500);
@@ -115,14 +132,6 @@ impl Case {
         if classes.contains(&Class::DriftBeyond) {
             (gate.alone_after, manager.alone_after) = (UNHEARD, UNHEARD);
         }
-        gate.health = health(streams);
-        gate.admission = admission(streams);
-        manager.reports_per_second =
-            streams.cursor(Stream::Pressure, 0).pick(&[5_000, 5_000, 5_000, 1, 2, 4, 8]);
-        let mut members = streams.cursor(Stream::Topology, 1 << 33);
-        (gate.files, manager.files) = (FILES, FILES);
-        (gate.membership, manager.membership) =
-            (membership(&mut members), membership(&mut members));
         let ground = Ground {
             streams,
             layout,
@@ -141,15 +150,16 @@ impl Case {
                 stall: Stall::drawn(streams, layout),
                 ..Target::drawn(streams, &classes, calm_from)
             },
-            side_requests: jobs::side_requests(streams, &jobs, calm_from),
+            side_requests: jobs::side_requests(streams, profile, &jobs, calm_from),
             jobs,
             faults: faults::schedule(&classes, ground),
+            fatal_effect: None,
             calm_from,
             classes,
             cores,
             room: room(streams),
             clients,
-            lease,
+            lease: manager.lease,
             gate,
             manager,
         }
@@ -219,13 +229,18 @@ impl Case {
         self.classes.contains(&class)
     }
 
+    /// Whether what the ground truth finds broken by itself counts, given the clocks.
+    pub fn owes(&self, inv: Inv) -> bool {
+        !matches!(inv, Inv::RunExclusive | Inv::IndexOnce) || !self.has(Class::DriftBeyond)
+    }
+
     /// Cores of the worker at this place.
     pub fn cores_of(&self, host: HostIx) -> u16 {
         self.cores[usize::from(host) - self.layout.voters().len()]
     }
 
     /// The configuration of the gate at this place.
-    pub fn gate_config(&self, host: HostIx) -> GateConfig {
+    pub fn gate_config(&self, host: HostIx, boot: Boot) -> GateConfig {
         let datacenters = self.layout.datacenters().map(|datacenter| DatacenterConfig {
             name: datacenter.to_string(),
             managers: self.layout.managers(datacenter).map(HostIx::node_id).collect(),
@@ -233,37 +248,73 @@ impl Case {
         GateConfig {
             node: host.node_id(),
             datacenters: datacenters.collect(),
-            consensus: self.consensus(host, &self.gate.consensus),
+            consensus: self.consensus(host, boot, &self.gate.consensus),
+            session_ttl: self.gate.session_ttl / self.haste(boot, 0),
             ..self.gate.clone()
         }
     }
 
     /// The configuration of the manager at this place of a datacenter.
-    pub fn manager_config(&self, host: HostIx, datacenter: DatacenterIx) -> ManagerConfig {
+    pub fn manager_config(
+        &self,
+        host: HostIx,
+        boot: Boot,
+        datacenter: DatacenterIx,
+    ) -> ManagerConfig {
         ManagerConfig {
             node: host.node_id(),
             datacenter: datacenter.to_string(),
-            consensus: self.consensus(host, &self.manager.consensus),
+            consensus: self.consensus(host, boot, &self.manager.consensus),
+            lease: self.lease_of(boot, self.manager.lease),
             ..self.manager.clone()
         }
     }
 
     /// What a member knows of its group from the start.
-    fn consensus(&self, host: HostIx, common: &ConsensusConfig) -> ConsensusConfig {
+    fn consensus(&self, host: HostIx, boot: Boot, common: &ConsensusConfig) -> ConsensusConfig {
         let group = self.layout.group_of(host);
         let members = group.map(|group| self.layout.members(group)).unwrap_or_default();
         let peers = members.filter(|member| *member != host).map(HostIx::node_id).collect();
-        ConsensusConfig { peers, drift_ppm: self.lease.drift_ppm, ..common.clone() }
+        let haste = self.haste(boot, 1);
+        ConsensusConfig {
+            peers,
+            heartbeat: common.heartbeat / haste,
+            silence: common.silence / haste,
+            election_min: common.election_min / haste,
+            election_max: common.election_max / haste,
+            drift_ppm: self.lease.drift_ppm,
+            ..common.clone()
+        }
+    }
+
+    fn lease_of(&self, boot: Boot, common: LeaseConfig) -> LeaseConfig {
+        LeaseConfig { ttl: common.ttl / self.haste(boot, 0), ..common }
+    }
+
+    /// How many times shorter one of its settings is in the file that a life reads.
+    fn haste(&self, boot: Boot, setting: u32) -> u32 {
+        if self.has(Class::Retune) && boot.entropy >> setting & 1 == 1 { RETUNED } else { 1 }
+    }
+
+    /// An operator writes into all files that a node is gone for good.
+    pub fn retire(&mut self, host: HostIx) {
+        self.gate.consensus.retired.push(host.node_id());
+        self.manager.consensus.retired.push(host.node_id());
     }
 
     /// The configuration of the worker at this place of a datacenter.
-    pub fn worker_config(&self, host: HostIx, datacenter: DatacenterIx) -> WorkerConfig {
+    pub fn worker_config(
+        &self,
+        host: HostIx,
+        boot: Boot,
+        datacenter: DatacenterIx,
+    ) -> WorkerConfig {
         WorkerConfig {
             node: host.node_id(),
             cores: self.cores_of(host),
             room: self.room,
             managers: self.layout.managers(datacenter).map(HostIx::node_id).collect(),
-            lease: self.lease,
+            lease: self.lease_of(boot, self.lease),
             membership: self.manager.membership,
             files: self.manager.files,
         }
@@ -319,110 +370,9 @@ impl Case {
     }
 }
 
-/// Files come in several windows.
-const FILES: FilesConfig =
-    FilesConfig { bytes_max: 5_000, window: 800, kept_for: Duration::from_secs(5) };
-
-/// Who speaks once a second by a clock at half its speed is silent for three by a fast one.
-const UNHEARD: Duration = Duration::from_secs(10);
-
 /// What the only job of a case runs. More than 1,000 arrivals per second are several shards.
 fn lone_plan(top: &mut Cursor) -> Plan {
     let rate = top.within(20, 300);
     let rate = if rate > 200 { rate * 10 } else { rate };
     plans::steady(rate, top.within(8, 12))
-}
-
-fn configs(streams: Streams, top: &mut Cursor, lease: LeaseConfig) -> (GateConfig, ManagerConfig) {
-    let ms = |top: &mut Cursor, of: &[u64]| Duration::from_millis(top.pick(of));
-    let mut gate = GateConfig::new(HostIx::new(0).node_id(), Vec::new());
-    gate.resend_after = ms(top, &[200, 500]);
-    gate.checkpoint_entries = top.pick(&[4, 20, 10_000]);
-    let mut patience = streams.cursor(Stream::Topology, 4);
-    let (is_hasty, is_curt) = (patience.chance(50_000), patience.chance(40_000));
-    gate.accept_within = Duration::from_millis(if is_hasty { 2_000 } else { 30_000 });
-    gate.result_grace = Duration::from_millis(if is_curt { 1_500 } else { 60_000 });
-    slow(&mut gate.consensus, top.pick(&[1, 1, 2, 4]));
-    let mut manager =
-        ManagerConfig::new(HostIx::new(0).node_id(), DatacenterIx::new(0).to_string());
-    manager.lease = lease;
-    if is_hasty || is_curt {
-        // What no gate wants any more is given up before the case is over.
-        manager.begin_within = Duration::from_millis(6_000);
-    }
-    manager.start_delay = ms(top, &[20, 100]);
-    manager.prepare_timeout = ms(top, &[2_000, 5_000]);
-    manager.replace_wait = ms(top, &[500, 3_000, 10_000]);
-    manager.cores_wait = ms(top, &[20_000, 60_000]);
-    manager.resend_after = ms(top, &[200, 500]);
-    manager.checkpoint_entries = top.pick(&[8, 40, 10_000]);
-    slow(&mut manager.consensus, top.pick(&[1, 1, 1, 2]));
-    // On a cursor of their own, so that no other draw shifts.
-    let mut roles = streams.cursor(Stream::Topology, 3);
-    manager.gate_silence = ms(&mut roles, &[1_500, 4_000, 300_000]);
-    manager.stuck_after = ms(&mut roles, &[1_500, 4_000, 120_000]);
-    gate.alone_after = ms(&mut roles, &[2_500, 2_500, 10_000]);
-    manager.alone_after = gate.alone_after;
-    (gate, manager)
-}
-
-/// Drawn plans are light: only where cores offer little is room short.
-fn room(streams: Streams) -> u32 {
-    let drawn = streams.cursor(Stream::Topology, 5).pick(&[THREAD_ROOM, 12, 5, 2, 1, 1]);
-    if Class::is_sparse(streams) { THREAD_ROOM } else { drawn }
-}
-
-/// What gates take from clients.
-fn admission(streams: Streams) -> AdmissionConfig {
-    let mut cursor = streams.cursor(Stream::Flow, 1 << 32);
-    AdmissionConfig {
-        jobs_running_max: cursor.pick(&[1, 1, 1, 2, 64]),
-        submissions: cursor.pick(&[0, 1, 2, 50]),
-        questions: cursor.pick(&[0, 10, 30, 500]),
-        lists: cursor.pick(&[5, 100]),
-        queue_patience: Duration::from_millis(cursor.pick(&[500, 3_000, 30_000])),
-    }
-}
-
-/// How patiently gates judge datacenters: as in production, or faster, so that short cases see it.
-fn health(streams: Streams) -> HealthConfig {
-    let mut cursor = streams.cursor(Stream::Topology, 3);
-    let mut ms = |of: &[u64]| Duration::from_millis(cursor.pick(of));
-    HealthConfig {
-        probe_every: ms(&[500, 1_000]),
-        suspect_after: ms(&[2_000, 3_000]),
-        unreachable_after: ms(&[4_000, 4_000, 10_000]),
-        failure_lasts: ms(&[1_000, 5_000]),
-        recovery_step: ms(&[1_000, 10_000]),
-        flap_hold: ms(&[5_000, 60_000]),
-        correlated_hold: ms(&[10_000, 60_000]),
-        circuit_open: ms(&[2_000, 10_000]),
-        route_hold: ms(&[1_000, 30_000]),
-        spill_wait: ms(&[1_000, 60_000]),
-        ..HealthConfig::default()
-    }
-}
-
-fn membership(cursor: &mut Cursor) -> MembershipConfig {
-    let ms = Duration::from_millis;
-    let period = cursor.pick(&[500, 1_000, 1_000, 2_000]);
-    let suspicion_min = cursor.pick(&[400, 750, 1_500]);
-    MembershipConfig {
-        period: ms(period),
-        probe_timeout: ms(period / 2),
-        resend_after: ms(period / 8),
-        proxies: cursor.pick(&[0, 1, 3, 3]),
-        suspicion_min: ms(suspicion_min),
-        suspicion_max: ms(suspicion_min * cursor.pick(&[1, 4, 8])),
-        confirmations: cursor.pick(&[1, 3, 3]),
-        dead_kept: ms(cursor.pick(&[20_000, 120_000])),
-    }
-}
-
-/// A group whose members are far from each other takes longer timers.
-fn slow(consensus: &mut ConsensusConfig, factor: u32) {
-    consensus.heartbeat *= factor;
-    consensus.silence *= factor;
-    consensus.election_min *= factor;
-    consensus.election_max *= factor;
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use hyperscale_core::plan::{Datacenters, Plan};
+use hyperscale_core::plan::{Datacenters, Metric, Plan, Threshold};
 
 use crate::faults::Class;
 use crate::layout::Layout;
@@ -25,6 +25,12 @@ pub enum ClientProfile {
     Frozen,
     /// Users change the first job's number of VUs while it runs, and little else happens.
     Steered,
+    /// A user ends the only workflow of the first job, and little else happens.
+    Stopped,
+    /// A threshold ends the first job, and little else happens.
+    Aborted,
+    /// Faults and jobs go on for long, and gates keep little.
+    Aged,
 }
 
 impl ClientProfile {
@@ -33,11 +39,14 @@ impl ClientProfile {
         let several = layout.datacenters().len() > 1;
         match streams.draw(Stream::Client, 1 << 34, 0).below(1_000) {
             0..300 if Class::is_sparse(streams) => Self::Steered,
+            300..360 if Class::is_sparse(streams) => Self::Stopped,
+            360..420 if Class::is_sparse(streams) => Self::Aborted,
             _ if Class::is_sparse(streams) => Self::Usual,
             0..60 if several => Self::Crowd,
             60..75 => Self::Long,
             75..100 => Self::GatesCutOff,
             100..135 => Self::Frozen,
+            135..155 => Self::Aged,
             _ => Self::Usual,
         }
     }
@@ -53,7 +62,15 @@ impl ClientProfile {
                 plan.timeout = Some(Duration::from_millis(cursor.within(3_000, 5_000)));
                 Some(plan)
             }
-            Self::Frozen => Some(plans::steady(cursor.within(10, 40), 20)),
+            Self::Aborted => {
+                let mut plan = plans::steady(cursor.within(20, 40), 20);
+                let few = Threshold::new(Metric::HttpReqs, "count<50").ok()?;
+                plan.thresholds.push(Threshold { abort_on_fail: true, ..few }).ok()?;
+                Some(plan)
+            }
+            Self::Stopped | Self::Aged | Self::Frozen => {
+                Some(plans::steady(cursor.within(10, 40), 20))
+            }
             Self::Steered => Some(plans::steered(cursor.within(2, 20) as u32, 16)),
         }
     }
@@ -61,7 +78,12 @@ impl ClientProfile {
     /// How many jobs there are beside the usual ones.
     pub fn more_jobs(self) -> u64 {
         match self {
-            Self::Usual | Self::Long | Self::Steered => 0,
+            Self::Usual
+            | Self::Long
+            | Self::Stopped
+            | Self::Aborted
+            | Self::Aged
+            | Self::Steered => 0,
             // The first job comes to nothing: one that may still complete.
             Self::GatesCutOff | Self::Frozen => 1,
             Self::Crowd => 5,

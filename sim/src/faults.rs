@@ -7,6 +7,7 @@ mod overload;
 mod schedule;
 mod shapes;
 mod strangers;
+mod wear;
 
 pub use overload::Slowness;
 pub use schedule::schedule;
@@ -118,6 +119,22 @@ classes! {
     Brownout = "brownout", 600_000;
     /// The target is slower the more is asked of it.
     Crowd = "crowd", 350_000;
+    /// A disk is full or hangs: no sync ends for many seconds.
+    HungDisk = "hung-disk", 620_000;
+    /// Every sync of a disk, or of all of a group, takes a second or two.
+    SlowDisk = "slow-disk", 580_000;
+    /// Nodes come back with files that have other timers, and that retire who is gone.
+    Retune = "retune", 560_000;
+    /// A node accepts and does not read: what is sent to it arrives later, all at once.
+    Clog = "clog", 580_000;
+    /// A node gets the processor only now and then.
+    Starve = "starve", 560_000;
+    /// A node dies again and again while it starts.
+    Relapse = "relapse", 580_000;
+    /// Everybody is asked to leave at once, and started again.
+    Shutdown = "shutdown", 560_000;
+    /// Clocks that were fast become as slow, and the other way round.
+    Swerve = "swerve", 560_000;
 }
 
 impl Class {
@@ -131,6 +148,12 @@ impl Class {
         streams.draw(Stream::Swarm, 1 << 40, 0).chance(100_000)
     }
 
+    /// Whether the seed may have the classes from [`Class::HungDisk`] on. In all seeds they would
+    /// leave no job alone.
+    pub fn is_worn(streams: Streams) -> bool {
+        !Self::is_sparse(streams) && streams.draw(Stream::Swarm, 1 << 40, 2).chance(400_000)
+    }
+
     /// Whether the only worker of a sparse seed dies.
     pub fn is_lonely(streams: Streams) -> bool {
         let is_drawn = streams.draw(Stream::Swarm, 1 << 40, 1).chance(250_000);
@@ -141,12 +164,13 @@ impl Class {
     /// bounds which hold only when nothing else is in the way are judged, too.
     pub fn of_seed(streams: Streams, without: &[Class]) -> Vec<Class> {
         let sparse = Self::is_sparse(streams);
+        let is_worn = Self::is_worn(streams);
         let is_on = |class: &&Class| {
             let drawn = streams.draw(Stream::Swarm, **class as u64, 0).chance(class.ppm());
             let on = match class {
                 Class::CrashWorker => drawn || sparse,
                 Class::Gone | Class::Offset | Class::Drift => drawn,
-                _ => drawn && !sparse,
+                _ => drawn && !sparse && (is_worn || **class < Class::HungDisk),
             };
             on && !without.contains(class)
         };
@@ -269,6 +293,22 @@ pub enum Fault {
         host: HostIx,
         /// How long.
         span: u64,
+    },
+    /// For a while every sync of a disk takes longer, whichever process begins it.
+    Drag {
+        /// Which node.
+        host: HostIx,
+        /// For how long.
+        span: u64,
+        /// How much longer.
+        each: u64,
+        /// The class it belongs to.
+        class: Class,
+    },
+    /// The time of a node that was asked to leave is nearly up.
+    Quit {
+        /// Which node.
+        host: HostIx,
     },
     /// A worker's process learns how busy its machine is.
     Strain {

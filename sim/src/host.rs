@@ -8,7 +8,7 @@
 
 mod clock;
 mod disk;
-mod held;
+
 mod node;
 mod troubles;
 mod view;
@@ -16,6 +16,7 @@ mod view;
 use std::collections::VecDeque;
 
 use hyperscale_core::effect::Effect;
+use hyperscale_core::hold::Hold;
 use hyperscale_core::ids::{Boot, BootId, LogIndex, Lsn};
 use hyperscale_core::input::Input;
 use hyperscale_core::invariant::{Inv, Violation};
@@ -36,7 +37,7 @@ use crate::world::queue::Event;
 use crate::world::{Stage, Timer};
 
 use disk::Fate;
-use held::Held;
+
 use troubles::{Death, Troubles};
 
 pub use clock::Clock;
@@ -63,7 +64,7 @@ pub struct Host {
     node: Option<AnyNode>,
     has_journal: bool,
     status: Status,
-    held: Held,
+    held: Hold,
     /// Inputs that came while the process stood still.
     inbox: VecDeque<(Input, u64)>,
     /// The pause under way.
@@ -124,7 +125,7 @@ impl Host {
             node: None,
             has_journal: case.layout.voters().contains(&ix),
             status: Status { minor: VERSION.minor, disks: 1, ..Status::default() },
-            held: Held::default(),
+            held: Hold::default(),
             inbox: VecDeque::new(),
             pause: None,
             troubles: Troubles::default(),
@@ -169,7 +170,7 @@ impl Host {
         self.engine.begin_life(life);
         let recovered = self.disk.open().map_err(unusable)?;
         let last = recovered.last;
-        self.heard = last;
+        (self.heard, self.held) = (last, Hold::new(last));
         let boot = self.boot(stage);
         let node = AnyNode::recover(&stage.case, self.ix, boot, recovered);
         self.node = Some(node.map_err(|error| Violation::new(Inv::RecoverEqual, error))?);
@@ -209,9 +210,9 @@ impl Host {
         for stat in Stat::ALL {
             self.past.add(*stat, self.node.as_ref().map_or(0, |node| node.stats().count(*stat)));
         }
-        (self.node, self.pause, self.troubles) = (None, None, Troubles::default());
+        (self.node, self.pause, self.troubles) = (None, None, self.troubles.lasting());
         (self.status.is_leaving, self.status.is_gone) = (false, is_gone);
-        self.held = Held::default();
+        self.held = Hold::default();
         self.inbox.clear();
         self.timer.cancel();
         stage.note(self.ix, || format!("dies, unsynced bytes {fate:?}"));
@@ -293,26 +294,18 @@ impl Host {
         let is_idle = matches!(input, Input::Unknown { .. })
             && node.next_wake().is_none_or(|wake| wake.at > now);
         stage.tally.unknown += u64::from(matches!(input, Input::Unknown { .. }));
-        let effects = node.step(now, input).collect();
+        let effects: Vec<Effect> = node.step(now, input).collect();
+        if node.appended() > before {
+            stage.tally.writes.push((stage.now(), self.ix, effects.len()));
+        }
         stage.edges.on_stepped(self.ix, node);
         Some(Step { effects, before, acts_on: node.committed(), is_idle })
     }
 
-    /// Before which effect the process dies, if a death waits for it and there is something to die
-    /// between. A node with a journal waits for a step that writes, so that the crash finds
-    /// something unsynced.
+    /// Before which effect the process dies, if a death waits for it.
     pub fn dies_before(&self, stage: &Stage, effects: &[Effect]) -> Option<(usize, Death)> {
         let death = self.troubles.death?;
-        let writes = effects.iter().position(|effect| matches!(effect, Effect::Append { .. }));
-        let from = match (self.has_journal, writes) {
-            (true, None) => return None,
-            (true, Some(first)) => first as u64,
-            (false, _) if effects.is_empty() => return None,
-            (false, _) => 0,
-        };
-        let entity = 1 << 40 | u64::from(self.ix);
-        let draw = stage.streams().draw(Stream::Crash, entity, self.steps);
-        Some((draw.within(from, effects.len() as u64) as usize, death))
+        Some((Death::place(stage, (self.ix, self.steps), effects)?, death))
     }
 
     /// Writes a record or a snapshot to the disk; other effects are nothing to it.
@@ -338,15 +331,14 @@ impl Host {
 
     /// The process hears that records up to `lsn` are durable: gives every effect that rested on
     /// them.
-    pub fn release(&mut self, lsn: Lsn) -> VecDeque<Effect> {
+    pub fn release(&mut self, lsn: Lsn) -> Vec<Effect> {
         self.heard = lsn;
         self.held.release(lsn)
     }
 
     /// Keeps an effect until the record that it rests on is durable; gives it back if that is so.
     pub fn hold(&mut self, effect: Effect) -> Option<Effect> {
-        let durable = if self.has_journal { self.disk.durable() } else { Lsn::new(u64::MAX) };
-        self.held.hold(effect, durable)
+        self.held.admit(effect)
     }
 
     /// Begins a sync if there is something to sync and none is under way.
@@ -361,6 +353,7 @@ impl Host {
             stage.tally.slow_syncs += 1;
             span += slow;
         }
+        span += self.troubles.drag(stage, host);
         stage.queue.push(stage.now() + span, Event::Synced { host, life });
     }
 

@@ -10,6 +10,7 @@ use hyperscale_core::invariant::Violation;
 use hyperscale_core::stat::{Counters, Stat};
 
 use crate::case::Case;
+use crate::faults::Class;
 use crate::host::Host;
 use crate::ids::{HostIx, HostRange};
 use crate::network::versions;
@@ -103,6 +104,9 @@ impl Hosts {
         host: HostIx,
         is_gone: bool,
     ) -> Result<(), Violation> {
+        if is_gone && stage.case.has(Class::Retune) {
+            stage.case.retire(host);
+        }
         self.shelves.on_crashed(host, stage.case.layout.is_worker(host));
         self[host].crash(stage, truth, is_gone)
     }

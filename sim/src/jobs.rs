@@ -74,6 +74,11 @@ pub fn drawn(streams: Streams, layout: Layout, calm_from: u64) -> Vec<JobSpec> {
         }
     }
     special(streams, layout, &mut specs);
+    // What was worn has to work again by itself.
+    if Class::is_worn(streams) {
+        let (key, plan) = ("key-9".to_owned(), plans::steady(60, 2));
+        specs.push(JobSpec { at: calm_from, key, plan, cancel_at: None });
+    }
     specs
 }
 
@@ -94,8 +99,18 @@ fn special(streams: Streams, layout: Layout, specs: &mut Vec<JobSpec>) {
 }
 
 /// What else is asked while faults go on.
-pub fn side_requests(streams: Streams, jobs: &[JobSpec], calm_from: u64) -> Vec<SideRequest> {
+pub fn side_requests(
+    streams: Streams,
+    profile: ClientProfile,
+    jobs: &[JobSpec],
+    calm_from: u64,
+) -> Vec<SideRequest> {
     let mut side_requests = Vec::new();
+    if profile == ClientProfile::Stopped {
+        let at = streams.draw(Stream::Client, 1 << 37, 0).within(1_000 * MS, 8_000 * MS);
+        let (client, what) = (ClientIx::new(0), SideQuestion::Stop(WorkflowIx::new(0)));
+        side_requests.push(SideRequest { at, client, what });
+    }
     for n in 0..3 {
         let mut cursor = streams.cursor(Stream::Client, (1 << 35) + n);
         let client = ClientIx::new(cursor.within(0, jobs.len() as u64 - 1) as u16);

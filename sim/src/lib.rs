@@ -25,6 +25,7 @@ pub mod plans;
 pub mod replay;
 pub mod scenario;
 pub mod shelves;
+pub mod shrink;
 pub mod streams;
 pub mod sweep;
 pub mod true_log;

@@ -9,8 +9,13 @@
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+mod crashes;
 mod figures;
 
+/// A sweep says how far it is after so many seeds.
+const PROGRESS_EVERY: u64 = 500;
+
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::BufReader;
 use std::ops::Range;
@@ -22,10 +27,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use clap::Parser;
 use hyperscale_core::invariant::Inv;
 use sim::card;
+use sim::card::Subjects;
 use sim::case::Case;
 use sim::faults::Class;
 use sim::names;
 use sim::replay::{Lived, replay};
+use sim::shrink::shrink;
 use sim::sweep::{Row, Sweep};
 use sim::world::{CaseResult, World};
 
@@ -56,6 +63,19 @@ struct Args {
     /// Print every event.
     #[arg(long)]
     trace: bool,
+    /// Of a trace only faults and what is about this: a job (j3), a shard (j3/w0/s1), a node, a
+    /// key. May be given more than once.
+    #[arg(long, value_name = "NAME", requires = "trace")]
+    about: Vec<String>,
+    /// Run the smallest case of a seed that breaks the same promise.
+    #[arg(long, requires = "seed", conflicts_with = "twice")]
+    shrunk: bool,
+    /// Run a seed once for every effect of every step that writes, with a crash right there.
+    #[arg(long, requires = "seed", conflicts_with_all = ["twice", "trace", "shrunk"])]
+    crash_each: bool,
+    /// Let every case age: faults and jobs go on for so many times 25 s, and gates keep little.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=500))]
+    epochs: Option<u16>,
     /// Switch a fault class off. May be given more than once.
     #[arg(long, value_name = "CLASS", value_parser = class)]
     without: Vec<Class>,
@@ -86,6 +106,19 @@ struct Args {
     json: bool,
 }
 
+impl Args {
+    /// The case of a seed, without further classes.
+    fn case(&self, seed: u64, without: &[Class]) -> Case {
+        Case::lasting(seed, &[&self.without, without].concat(), self.epochs)
+    }
+
+    /// The smallest case that fails as this one did, if it did.
+    fn smallest(&self, verdict: &CaseResult) -> Option<Case> {
+        let inv = verdict.failure.as_ref()?.violation.inv;
+        Some(shrink(inv, |without| self.case(verdict.seed, without), |case| run(case, false).0))
+    }
+}
+
 fn range(text: &str) -> Result<(u64, u64), String> {
     let (from, to) = text.split_once("..").ok_or("a range looks like 0..2000")?;
     let number = |text: &str| text.parse::<u64>().map_err(|error| error.to_string());
@@ -114,6 +147,8 @@ fn main() -> ExitCode {
         replayed(recording, args.trace)
     } else if let Some(topic) = args.measure {
         figures::print(&args, topic)
+    } else if let Some(seed) = args.seed.filter(|_| args.crash_each) {
+        crashes::each(&args.case(seed, &[]))
     } else if args.reference {
         reference(&args)
     } else if let (Some((from, to)), Some(inv)) = (args.seeds, args.until) {
@@ -171,19 +206,25 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, u128) {
 fn again(args: &Args, seed: u64) -> String {
     let without: String =
         args.without.iter().map(|class| format!(" --without {}", class.id())).collect();
-    format!("cargo run --release -p sim -- --seed {seed}{without} --trace")
+    let epochs = args.epochs.map_or(String::new(), |epochs| format!(" --epochs {epochs}"));
+    format!("cargo run --release -p sim -- --seed {seed}{without}{epochs} --shrunk --trace")
 }
 
 fn one(args: &Args, seed: u64) -> bool {
-    let case = Case::drawn(seed, &args.without);
+    let case = args.case(seed, &[]);
+    let smallest = args.shrunk.then(|| args.smallest(&run(case.clone(), false).0));
+    let (case, about) = (smallest.flatten().unwrap_or(case), Subjects(args.about.clone()));
     print!("{}", card::shape(&case));
     let ((verdict, world), wall) = timed(|| run(case.clone(), args.trace));
-    for line in world.lines() {
+    for line in world.lines().iter().filter(|line| about.are_in(&case.layout, line)) {
         let name = names::name(&case.layout, line.place);
         println!("{:>12.6} {name:<13} {}", card::seconds(line.at), line.text);
     }
     let same = !args.twice || same_hash(args, &verdict);
-    report(args, &verdict);
+    match &verdict.failure {
+        Some(failure) if args.trace => println!("FAIL seed {seed}: {}", failure.violation),
+        _ => report(args, &verdict),
+    }
     if verdict.is_ok() && same {
         println!("{}", card::passed(&verdict, wall));
     }
@@ -203,27 +244,40 @@ fn one(args: &Args, seed: u64) -> bool {
 /// One line per seed: its number and its hash.
 fn hashes(args: &Args, seeds: Range<u64>) -> bool {
     for seed in seeds {
-        let (verdict, _) = run(Case::drawn(seed, &args.without), false);
+        let (verdict, _) = run(args.case(seed, &[]), false);
         println!("{seed} {:016x}", verdict.hash);
     }
     true
 }
 
-/// Prints the card of a failure, after replaying the seed with its trace.
+/// Prints the card of a failure: the smallest case that has it, and the story of that.
 fn report(args: &Args, verdict: &CaseResult) {
-    if verdict.is_ok() {
-        return;
-    }
-    let (traced, world) = run(Case::drawn(verdict.seed, &args.without), true);
+    let Some(case) = args.smallest(verdict) else { return };
+    print!("shrunk to {}{}", card::shape(&case), card::faults(&case));
+    let (traced, world) = run(case, true);
     let again = again(args, verdict.seed);
     match &traced.failure {
-        Some(failure) => print!("{}", card::failed(&traced, failure, world.lines(), &again)),
+        Some(failure) => print!("{}", card::failed(&traced, failure, world.lines(), Some(&again))),
         None => println!("FAIL seed {}: seed-determinism: the replay passed", verdict.seed),
     }
 }
 
+/// One card for each broken promise, then the seeds of each.
+fn report_all(args: &Args, failed: &[CaseResult]) {
+    let mut by_oracle: BTreeMap<Inv, Vec<u64>> = BTreeMap::new();
+    for verdict in failed {
+        let Some(failure) = &verdict.failure else { continue };
+        let seeds = by_oracle.entry(failure.violation.inv).or_default();
+        if seeds.is_empty() {
+            report(args, verdict);
+        }
+        seeds.push(verdict.seed);
+    }
+    by_oracle.iter().for_each(|(inv, seeds)| println!("{}: seeds {seeds:?}", inv.id()));
+}
+
 fn same_hash(args: &Args, verdict: &CaseResult) -> bool {
-    let (other, _) = run(Case::drawn(verdict.seed, &args.without), false);
+    let (other, _) = run(args.case(verdict.seed, &[]), false);
     if other.hash != verdict.hash {
         println!(
             "FAIL seed {}: seed-determinism: hashes {:016x} and {:016x}",
@@ -252,13 +306,17 @@ fn sweep(args: &Args, from: u64, to: u64) -> bool {
             if seed >= to {
                 break;
             }
-            let ((verdict, _), wall) = timed(|| run(Case::drawn(seed, &args.without), false));
+            let ((verdict, _), wall) = timed(|| run(args.case(seed, &[]), false));
             part.walls.push(wall);
             if args.twice && !same_hash(args, &verdict) {
                 part.unequal += 1;
             }
             part.sweep.add(&verdict);
-            if !verdict.is_ok() {
+            if seed > from && (seed - from).is_multiple_of(PROGRESS_EVERY) {
+                eprintln!("{} of {} seeds", seed - from, to - from);
+            }
+            if let Some(failure) = &verdict.failure {
+                eprintln!("seed {seed}: {:.200}", failure.violation.to_string());
                 part.failed.push(verdict);
                 // Enough to look at; the rest of the sweep would only repeat it.
                 if part.failed.len() >= 10 {
@@ -288,12 +346,12 @@ fn conclude(args: &Args, parts: Vec<Part>, wall: u128) -> bool {
     }
     walls.sort_unstable();
     failed.sort_by_key(|verdict| verdict.seed);
-    for verdict in &failed {
-        report(args, verdict);
-    }
-    let rows = if failed.is_empty() { sweep.rows(&args.without) } else { Vec::new() };
+    report_all(args, &failed);
+    // Thresholds are those of the usual mix of cases.
+    let is_judged = failed.is_empty() && args.epochs.is_none();
+    let rows = if is_judged { sweep.rows(&args.without) } else { Vec::new() };
     rows.iter().for_each(line);
-    let probes = if failed.is_empty() { sweep.probes() } else { Vec::new() };
+    let probes = if is_judged { sweep.probes() } else { Vec::new() };
     probes.iter().filter(|row| args.probes || !row.is_ok()).for_each(line);
     let reached = probes.iter().filter(|row| row.is_ok()).count();
     println!("{reached} of {} probes as expected", probes.len());
@@ -356,7 +414,7 @@ fn hunt(args: &Args, seeds: Range<u64>, inv: Inv) -> bool {
             if seed >= seeds.end {
                 break;
             }
-            let (verdict, _) = run(Case::drawn(seed, &args.without), false);
+            let (verdict, _) = run(args.case(seed, &[]), false);
             match breaks(args, &verdict, inv) {
                 Some(what) => {
                     stop.store(true, Ordering::Relaxed);
@@ -385,7 +443,7 @@ fn hunt(args: &Args, seeds: Range<u64>, inv: Inv) -> bool {
 fn breaks(args: &Args, verdict: &CaseResult, inv: Inv) -> Option<String> {
     let failure = verdict.failure.as_ref().filter(|failure| failure.violation.inv == inv);
     if failure.is_none() && inv == Inv::SeedDeterminism {
-        let (other, _) = run(Case::drawn(verdict.seed, &args.without), false);
+        let (other, _) = run(args.case(verdict.seed, &[]), false);
         let hashes = format!("{}: hashes {:016x} and {:016x}", inv.id(), verdict.hash, other.hash);
         return (other.hash != verdict.hash).then_some(hashes);
     }

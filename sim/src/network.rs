@@ -193,6 +193,14 @@ impl Network {
         self.follow_cuts(now);
     }
 
+    /// What keeps its place on these links arrives no sooner than this true time.
+    pub fn clog(&mut self, until: u64, links: &[Link]) {
+        for (from, to) in links {
+            let link = self.wire(*from, *to);
+            link.last = link.last.max(until);
+        }
+    }
+
     /// Takes one cut of each directed link back.
     pub fn heal(&mut self, now: u64, links: &[Link]) {
         for (from, to) in links {

@@ -515,8 +515,8 @@ mod tests {
     }
 
     fn entry(term: u64, index: u64, says: u64) -> Record {
-        let before = JobId::new(says);
-        let payload = Payload::Command(GateCommand::Forget { before });
+        let job = JobId::new(says);
+        let payload = Payload::Command(GateCommand::Admit { job });
         let (term, index) = (Term::new(term), LogIndex::new(index));
         Record::Gate(Entry { term, index, origin: None, payload })
     }

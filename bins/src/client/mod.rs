@@ -77,6 +77,19 @@ impl<'a> Ask<'a> {
         self
     }
 
+    /// Whatever the last attempt heard, one before it may have reached a log.
+    fn doubted(&self, mut failure: Failure) -> Failure {
+        if failure.exit == Exit::Unavailable && self.method != Method::GET {
+            failure.message += "\nif a gate has taken it, it may still be done: ";
+            let key =
+                self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("idempotency-key"));
+            failure.message += &key.map_or("repeat it to be sure".to_owned(), |(_, key)| {
+                format!("repeat it with `--key {key}`, which makes no second job")
+            });
+        }
+        failure
+    }
+
     fn attaching(self, files: &'a [Attached]) -> Self {
         Self { files, ..self }
     }
@@ -282,7 +295,7 @@ impl Client {
     async fn json<T: DeserializeOwned>(&mut self, ask: &Ask<'_>) -> Result<T, Failure> {
         let mut waits = Waits::new(self.patience);
         loop {
-            let text = self.answer(ask).await?.text().await;
+            let text = self.answer(ask).await.map_err(|failure| ask.doubted(failure))?.text().await;
             let parsed = text.map_err(|error| chain(&error)).and_then(|text| {
                 serde_json::from_str(&text).map_err(|error| format!("no API of a gate: {error}"))
             });

@@ -69,6 +69,13 @@ async fn a_frozen_gate_takes_a_part_of_the_patience_only() {
 }
 
 #[tokio::test]
+async fn a_submission_that_is_given_up_says_how_to_repeat_it() {
+    let (gate, _stop) = served(fake::gate(|_, _| Some(Reply::Refused(Refusal::DiskStalled)))).await;
+    let failure = client(&[gate], 0).submit(&fake::plan_file(), "k7").await.expect_err("stalled");
+    assert!(failure.message.contains("may still be done: repeat it with `--key k7`"), "{failure}");
+}
+
+#[tokio::test]
 async fn patience_ends_with_112_and_the_last_reason() {
     let failure = client(&[closed().await], 0).jobs().await.expect_err("nobody");
     assert_eq!(failure.exit, Exit::Unavailable);

@@ -17,3 +17,4 @@ mod bad_input;
 mod command_line;
 mod nginx;
 mod scenarios;
+mod wear;

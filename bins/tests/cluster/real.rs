@@ -49,6 +49,11 @@ pub(crate) struct Real {
 impl Real {
     /// Starts every process and waits until every gate knows every worker.
     pub(crate) fn new(topology: Topology) -> Self {
+        Self::prepared(topology, |_| ())
+    }
+
+    /// The same, after something was done to its files and folders.
+    pub(crate) fn prepared(topology: Topology, prepare: impl FnOnce(&Self)) -> Self {
         let network = Network::new(topology);
         let runtime = runtime_in(&network);
         // Of its own: a flood of questions must not hold up the clock that arrivals are read by.
@@ -72,6 +77,7 @@ impl Real {
             let text = files::config(topology, node, &cluster.places, cluster.dir.path());
             fs::write(cluster.file(node, "toml"), text).unwrap();
         }
+        prepare(&cluster);
         let datacenters = (0..topology.datacenters).map(Group::Managers);
         for group in datacenters.chain([Group::Gates]) {
             cluster.form(group);
@@ -172,10 +178,26 @@ impl Real {
         self.target.paths(workflow)
     }
 
+    /// Rewrites the file of a node, which it reads when it starts.
+    pub(crate) fn edit(&self, node: Node, edit: impl FnOnce(String) -> String) {
+        let path = self.file(node, "toml");
+        fs::write(&path, edit(fs::read_to_string(&path).unwrap())).unwrap();
+    }
+
+    /// Where a node keeps its state.
+    pub(crate) fn folder(&self, node: Node) -> PathBuf {
+        self.dir.path().join(node.to_string())
+    }
+
+    /// All that a node has logged.
+    pub(crate) fn log(&self, node: Node) -> String {
+        fs::read_to_string(self.file(node, "log")).unwrap_or_default()
+    }
+
     /// What the processes logged.
     pub(crate) fn logs(&self) -> String {
         let tail = |node: &Node| {
-            let log = fs::read_to_string(self.file(*node, "log")).unwrap_or_default();
+            let log = self.log(*node);
             let lines: Vec<&str> = log.lines().collect();
             let last = lines[lines.len().saturating_sub(20)..].join("\n");
             format!("--- {node}\n{last}\n")
@@ -332,7 +354,7 @@ impl Cluster for Real {
 
     fn replace(&mut self, node: Node) -> Found {
         let Some(old) = self.disk(node) else { return Err(format!("{node} has no disk")) };
-        fs::remove_dir_all(self.dir.path().join(node.to_string())).unwrap();
+        fs::remove_dir_all(self.folder(node)).unwrap();
         self.founded(node, &["replace", "--disk", &old])?;
         self.start(node);
         Ok(())

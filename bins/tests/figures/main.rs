@@ -3,8 +3,8 @@
 //! jobs come of many keys that go to every gate at once while leaders die.
 //!
 //! Run with `cargo test --release -p hyperscale --test figures -- WHAT..`,
-//! where WHAT is any of `nobody`, `managerleader`, `owninggate`, `worker`, `datacenter`, `hammer`;
-//! everything by default. A promise that does not hold ends it with code 1.
+//! where WHAT is any of `nobody`, `managerleader`, `owninggate`, `worker`, `datacenter`, `hammer`,
+//! `history`; everything by default. A promise that does not hold ends it with code 1.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
@@ -26,6 +26,8 @@ shared! {
     real = "../cluster/real.rs";
     target = "../cluster/target.rs";
 }
+
+mod history;
 
 use std::process::ExitCode;
 
@@ -57,6 +59,9 @@ fn main() -> ExitCode {
     if is_wanted("hammer") {
         let found = hammered(&mut Real::new(TOPOLOGY), KEYS, LEADERS_KILLED);
         taken(found.map(|()| format!("{KEYS} keys to every gate at once made {KEYS} jobs")));
+    }
+    if is_wanted("history") {
+        taken(history::take());
     }
     println!("{}", lines.join("\n"));
     if all_held { ExitCode::SUCCESS } else { ExitCode::FAILURE }

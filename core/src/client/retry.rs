@@ -32,6 +32,7 @@ pub fn is_retryable(reply: &Reply) -> bool {
             Refusal::Full
             | Refusal::NotReady
             | Refusal::Draining
+            | Refusal::DiskStalled
             | Refusal::OutcomeUnknown
             | Refusal::FilesMissing(_)
             | Refusal::FilesSpreading

@@ -8,12 +8,14 @@ use crate::config::ConfigError;
 use crate::ids::NodeId;
 use crate::limits::{BATCH_BYTES_MAX, CHUNK_BYTES_MAX, RETAINED_MAX};
 
-/// Timers of a group; the same on every member. The defaults keep a run going over the loss of a
-/// leader within one datacenter; a group over several datacenters takes longer ones.
+/// Timers of a member, which may differ from those of others. The defaults keep a run going over
+/// the loss of a leader within one datacenter; a group over several datacenters takes longer ones.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ConsensusConfig {
     /// The other nodes that are or will be members.
     pub peers: Vec<NodeId>,
+    /// Nodes that are to be members no more: a leader removes them.
+    pub retired: Vec<NodeId>,
     /// How often a leader is heard.
     pub heartbeat: Duration,
     /// A voter that heard a leader votes for nobody for so long on its own clock.
@@ -39,8 +41,9 @@ impl Default for ConsensusConfig {
     fn default() -> Self {
         Self {
             peers: Vec::new(),
+            retired: Vec::new(),
             heartbeat: Duration::from_millis(50),
-            silence: Duration::from_millis(400),
+            silence: Self::SILENCE,
             election_min: Duration::from_millis(450),
             election_max: Duration::from_millis(900),
             drift_ppm: 10_000,
@@ -53,11 +56,15 @@ impl Default for ConsensusConfig {
 }
 
 impl ConsensusConfig {
+    pub(super) const HEARTBEAT_MIN: Duration = Duration::from_millis(5);
+    /// The default silence. Journals rely on it: one that names no silence promised this.
+    pub const SILENCE: Duration = Duration::from_millis(400);
+
     /// How long a leader's lease lasts on its own clock, from the send of a round that a majority
     /// answered: `silence x (1 - drift) / (1 + drift)`, rounded down.
-    pub fn lease(&self) -> Duration {
+    pub fn lease(&self, silence: Duration) -> Duration {
         let drift = u128::from(self.drift_ppm);
-        let slow = self.silence.as_nanos().saturating_mul(1_000_000_u128.saturating_sub(drift));
+        let slow = silence.as_nanos().saturating_mul(1_000_000_u128.saturating_sub(drift));
         let nanos = slow.checked_div(1_000_000_u128.saturating_add(drift)).unwrap_or(0);
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }
@@ -75,7 +82,7 @@ impl ConsensusConfig {
         let refuse = |field, value: Duration, range| {
             Err(ConfigError { field, value: format!("{value:?}"), range })
         };
-        if self.heartbeat < Duration::from_millis(5) {
+        if self.heartbeat < Self::HEARTBEAT_MIN {
             return refuse("consensus.heartbeat", self.heartbeat, "5ms or more");
         }
         if self.silence < self.heartbeat.saturating_mul(3) {

@@ -1,18 +1,21 @@
 //! Who comes and who goes: one committed change at a time, from the append on.
 //!
-//! The leader adds a disk that wants in (`joining`) as a learner, removes the voter it replaces
-//! while another voter is left, and makes it a voter when it has caught up. Does not do: judge who
-//! is dead, or when members may change (`leader_state`).
+//! The leader adds a disk that wants in (`joining`) as a learner. When that has caught up it
+//! removes the voter that it replaces, while another voter is left, and makes it a voter. It
+//! removes nodes that are `retired` while a majority of those that stay answers. Does not do: judge
+//! who is dead, or when members may change (`leader_state`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::command::Command;
 use super::replication::Replication;
 use super::state::State;
 use super::{Member, Membership};
-use crate::ids::DiskId;
+use crate::ids::{DiskId, NodeId};
+use crate::limits::LEARNERS_MAX;
 use crate::machine::Cx;
 use crate::stat::Stat;
+use crate::time::Instant;
 
 /// A learner so close to the end of the log has caught up.
 const CLOSE: u64 = 64;
@@ -22,6 +25,8 @@ const CLOSE: u64 = 64;
 pub(super) struct Configuration {
     /// Whose place they want to take.
     wishes: BTreeMap<DiskId, Option<DiskId>>,
+    /// Nodes whose refusal the operator was told of.
+    refused: BTreeSet<NodeId>,
 }
 
 impl Configuration {
@@ -41,7 +46,15 @@ impl Configuration {
         let gives_way = |member: Member| of_node(&member) && Some(member.disk) == replaces;
         let is_taken =
             members.members().any(|member| of_node(&member)) && !members.members().any(gives_way);
-        if !state.config().peers.contains(&from.node) || is_taken || (is_known_disk && !is_member) {
+        let obstacles = [
+            (!state.config().peers.contains(&from.node), "`peers` here does not list it"),
+            (is_taken, "another disk of it is a member: it has to `cluster replace` that one"),
+            (is_known_disk && !is_member, "its folder is a copy of another member's"),
+        ];
+        if let Some((_, why)) = obstacles.into_iter().find(|(holds, _)| *holds) {
+            if self.refused.len() < LEARNERS_MAX && self.refused.insert(from.node) {
+                tracing::warn!(node = %from.node, why, "a node is not let into the group");
+            }
             cx.count(Stat::JoinRefused);
             return None;
         }
@@ -77,20 +90,46 @@ impl Configuration {
             let is_late = matched == 0 || matched.saturating_add(CLOSE) < last;
             !is_late && replication.is_heard(disk, now, state.config().silence)
         };
-        for (disk, replaces) in &self.wishes {
+        if let Some(members) = without_retired(now, state, replication) {
+            cx.count(Stat::MemberRemoved);
+            return Some(members);
+        }
+        for (disk, replaces) in self.wishes.iter().filter(|(disk, _)| has_caught_up(**disk)) {
             if let Some(members) = without_voter(state.members(), *replaces) {
                 cx.count(Stat::MemberRemoved);
                 return Some(members);
             }
-            if has_caught_up(*disk)
-                && let Some(members) = with_voter(state.members(), *disk)
-            {
+            if let Some(members) = with_voter(state.members(), *disk) {
                 cx.count(Stat::MemberPromoted);
+                tracing::info!(%disk, voters = members.voters.len(), "a new member votes");
                 return Some(members);
             }
         }
         None
     }
+}
+
+/// The members without one that is retired, if they could go on.
+fn without_retired<C: Command>(
+    now: Instant,
+    state: &State<C>,
+    replication: &Replication,
+) -> Option<Membership> {
+    let config = state.config();
+    let is_heard = |voter: &&Member| {
+        **voter == state.me() || replication.is_heard(voter.disk, now, config.silence)
+    };
+    let mut retired = state.members().members().filter(|one| config.retired.contains(&one.node));
+    retired.find_map(|leaver| {
+        let mut members = state.members().clone();
+        members.voters.retain(|member| *member != leaver);
+        members.learners.retain(|member| *member != leaver);
+        if members.voters.iter().filter(is_heard).count() < members.quorum() {
+            return None;
+        }
+        tracing::info!(node = %leaver.node, "a retired node is removed from the group");
+        Some(members)
+    })
 }
 
 /// The members without a voter that is replaced, if another voter is left.

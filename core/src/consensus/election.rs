@@ -22,14 +22,16 @@
 use std::collections::BTreeSet;
 
 use super::command::Command;
+use super::durability::Pace;
+use super::election_timer::ElectionTimer;
 use super::input::News;
 use super::leader_state::LeaderState;
 use super::state::State;
 use super::trust::Speaker;
-use super::{Body, ConsensusConfig, Event, Member, Membership, Position};
+use super::{Body, Event, Member, Membership, Position};
 use crate::ids::{DiskId, LogIndex, Term};
 use crate::machine::{Cx, Events, Wake};
-use crate::rng::Stream;
+
 use crate::stat::Stat;
 use crate::time::Instant;
 
@@ -39,10 +41,7 @@ pub(super) struct Election {
     role: RaftRole,
     /// Who leads the present term, if that is somebody else and known.
     leader: Option<Member>,
-    /// When a voter that heard of no leader stands.
-    election_at: Instant,
-    /// The end of the silence promised.
-    quiet_until: Instant,
+    pub(super) timer: ElectionTimer,
 }
 
 /// What a member is in its term.
@@ -81,8 +80,7 @@ impl Campaign {
 impl Election {
     /// A follower of nobody.
     pub(super) fn new() -> Self {
-        let (election_at, quiet_until) = (Instant::ZERO, Instant::ZERO);
-        Self { role: RaftRole::Follower, leader: None, election_at, quiet_until }
+        Self { role: RaftRole::Follower, leader: None, timer: ElectionTimer::new() }
     }
 
     /// Who leads the present term, if that is somebody else and known.
@@ -119,11 +117,26 @@ impl Election {
         if state.is_alone() {
             return self.stand(cx, state, None);
         }
-        self.keep_quiet(cx.now().after(state.config().election_max));
-        self.reset_timer(cx, state.config());
-        // Its vote for itself is a vote: not before the silence ends.
-        let spread = state.config().election_max.saturating_sub(state.config().election_min);
-        self.election_at = self.election_at.after(spread);
+        self.timer.on_start(cx, state.config(), state.hard_state.silence());
+        Events::none()
+    }
+
+    /// How the disk keeps up, before a wake.
+    pub(super) fn on_pace<C: Command>(
+        &mut self,
+        cx: &mut Cx<'_>,
+        state: &mut State<C>,
+        pace: Pace,
+    ) -> News<C> {
+        match pace {
+            Pace::Stalled if !state.is_alone() => return self.give_up(cx, state),
+            Pace::Slow | Pace::Stalled => self.timer.reset(cx, state.config()),
+            Pace::Steady if state.boots() == 0 || self.timer.is_owing(cx.now()) => {}
+            Pace::Steady => {
+                let silence = state.config().silence;
+                state.hard_state.keep_silence(cx, silence);
+            }
+        }
         Events::none()
     }
 
@@ -155,10 +168,10 @@ impl Election {
         match &self.role {
             RaftRole::Leader(leading) => leading.replication.next_wake(),
             RaftRole::Follower => {
-                state.is_voter().then_some(Wake { at: self.election_at, why: "election" })
+                state.is_voter().then_some(Wake { at: self.timer.due, why: "election" })
             }
             RaftRole::PreCandidate(campaign) | RaftRole::Candidate(campaign) => {
-                let at = campaign.ask_at.min(self.election_at);
+                let at = campaign.ask_at.min(self.timer.due);
                 Some(Wake { at, why: "campaign" })
             }
         }
@@ -229,7 +242,7 @@ impl Election {
         if granted && is_free {
             cx.count(if is_lifted { Stat::VoteHanded } else { Stat::VoteGranted });
             events = self.enter(cx, state, by.term, Some(candidate.disk));
-            self.reset_timer(cx, state.config());
+            self.timer.reset(cx, state.config());
         } else if by.term > term {
             events = self.enter(cx, state, by.term, None);
         }
@@ -305,8 +318,7 @@ impl Election {
         if self.leader.replace(by.member).is_none() {
             events.push(Event::Followed { leader: Some(by.member.node) });
         }
-        self.keep_quiet(cx.now().after(state.config().silence));
-        self.reset_timer(cx, state.config());
+        self.timer.on_led(cx, state.config());
         Some(events)
     }
 
@@ -362,7 +374,7 @@ impl Election {
     /// A leader ends its own term.
     fn give_up<C: Command>(&mut self, cx: &mut Cx<'_>, state: &State<C>) -> News<C> {
         let events = self.resign(cx);
-        self.reset_timer(cx, state.config());
+        self.timer.reset(cx, state.config());
         events
     }
 
@@ -370,7 +382,7 @@ impl Election {
         if !state.is_voter() {
             return Events::none();
         }
-        if self.election_at > cx.now() {
+        if self.timer.due > cx.now() {
             if self.campaign().is_some_and(|campaign| campaign.ask_at <= cx.now()) {
                 cx.count(Stat::Resent);
                 self.ask_for_votes(cx, state);
@@ -395,7 +407,7 @@ impl Election {
     ) -> News<C> {
         cx.count(Stat::ElectionStarted);
         let events = self.enter(cx, state, state.term().next(), Some(state.me().disk));
-        self.reset_timer(cx, state.config());
+        self.timer.reset(cx, state.config());
         if state.is_alone() {
             self.lead(cx, state);
         } else {
@@ -439,33 +451,8 @@ impl Election {
         }
     }
 
-    /// Draws the next election deadline.
-    fn reset_timer(&mut self, cx: &mut Cx<'_>, config: &ConsensusConfig) {
-        let wait = cx.rng(Stream::Election).between(config.election_min, config.election_max);
-        self.election_at = cx.now().after(wait);
-    }
-
-    /// Promises silence until then; an earlier promise holds.
-    fn keep_quiet(&mut self, until: Instant) {
-        self.quiet_until = self.quiet_until.max(until);
-    }
-
     /// Whether silence, or leadership, forbids to help another candidate.
     fn is_bound(&self, now: Instant) -> bool {
-        self.leading().is_some() || now < self.quiet_until
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_promise_is_not_shortened() {
-        let mut election = Election::new();
-        election.keep_quiet(Instant::from_nanos(9));
-        election.keep_quiet(Instant::from_nanos(5));
-        assert!(election.is_bound(Instant::from_nanos(8)));
-        assert!(!election.is_bound(Instant::from_nanos(9)));
+        self.leading().is_some() || self.timer.is_quiet(now)
     }
 }

@@ -1,5 +1,7 @@
 //! The envelope of everything a member says.
 
+use std::time::Duration;
+
 use super::command::Command;
 use super::{Body, Member, Message};
 use crate::ids::{DiskId, GroupId, Lsn, NodeId, Term};
@@ -11,6 +13,7 @@ pub(super) struct Envelope {
     pub(super) group: GroupId,
     pub(super) from: Member,
     pub(super) term: Term,
+    pub(super) silence: Duration,
     pub(super) hard_state: Lsn,
     pub(super) booted: Lsn,
 }
@@ -30,8 +33,8 @@ impl Envelope {
         to: Member,
         body: Body<C>,
     ) {
-        let Self { group, from, term, hard_state, .. } = *self;
-        let message = C::message(Message { group, from, to: to.disk, term, body });
+        let Self { group, from, term, silence, hard_state, .. } = *self;
+        let message = C::message(Message { group, from, to: to.disk, term, silence, body });
         cx.out.send_resting_on(hard_state.max(lsn), to.node, message);
     }
 

@@ -4,6 +4,7 @@
 //! answered from the state, and by the machine that knows.
 
 use super::command::Command;
+use super::durability::Pace;
 use super::leader_state::LeaderState;
 use super::raft::Raft;
 use super::state::State;
@@ -140,6 +141,16 @@ impl<C: Command> Group<C> {
     /// on.
     pub fn committed_lsn(&self) -> Lsn {
         self.state.committed_lsn()
+    }
+
+    /// Bytes of all entries that this boot has committed.
+    pub fn committed_bytes(&self) -> usize {
+        self.state.log().committed_bytes()
+    }
+
+    /// Whether the disk is full or hangs.
+    pub fn is_stalled(&self) -> bool {
+        self.raft.durability.pace() == Pace::Stalled
     }
 
     /// The fence that an entry at `index` grants.

@@ -1,8 +1,13 @@
-//! What a voter has bound itself to: its term, and its vote in it.
+//! What a voter has bound itself to: its term, its vote in it, and how long it keeps silence.
 //!
 //! A voter votes once per term, durably. Does not do: say who may lead.
 
+use std::time::Duration;
+
+use super::config::ConsensusConfig;
 use crate::ids::{DiskId, Lsn, Term};
+use crate::journal::Record;
+use crate::machine::Cx;
 
 /// Term and vote of a voter.
 #[derive(Clone, Debug, Default)]
@@ -11,11 +16,26 @@ pub(super) struct HardState {
     pub(super) term: Term,
     /// The vote in it.
     pub(super) vote: Option<DiskId>,
-    /// The record that both stand in.
+    /// No answer that may still count promised a longer silence; `None`: than the default.
+    pub(super) silence: Option<Duration>,
+    /// The newest record of these.
     pub(super) lsn: Lsn,
 }
 
 impl HardState {
+    /// The longest silence that an answer of this disk, which may still count, has promised.
+    pub(super) fn silence(&self) -> Duration {
+        self.silence.unwrap_or(ConsensusConfig::SILENCE)
+    }
+
+    /// Tells later boots which silence they owe: a longer one before it is promised, a shorter one
+    /// only when the longer is over.
+    pub(super) fn keep_silence(&mut self, cx: &mut Cx<'_>, silence: Duration) {
+        if silence != self.silence() {
+            (self.silence, self.lsn) = (Some(silence), cx.out.append(Record::Silence(silence)));
+        }
+    }
+
     /// Folds a record: a lower term is old news, and a vote is cast once.
     pub(super) fn replay(&mut self, lsn: Lsn, term: Term, vote: Option<DiskId>) {
         if term > self.term {

@@ -59,7 +59,7 @@ impl LeaderState {
 
     /// Whether nobody else can lead at this instant.
     pub(super) fn leads_at<C: Command>(&self, now: Instant, state: &State<C>) -> bool {
-        let has_lease = |sent: Instant| now < sent.after(state.config().lease());
+        let has_lease = |sent: Instant| now < sent.after(self.replication.lease(state.config()));
         let has_quorum = || self.replication.answered(now, state).is_some_and(has_lease);
         self.leads() && (state.is_alone() || has_quorum())
     }

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use super::{Entry, Member, Membership, Payload, Position};
 use crate::digest;
 use crate::ids::{DiskId, LogIndex, Lsn, Term};
-use crate::limits::{BATCH_ENTRIES_MAX, RETAINED_BYTES_MAX};
+use crate::limits::{BATCH_ENTRIES_MAX, NEEDED_BYTES_MAX, RETAINED_BYTES_MAX, RETAINED_MAX};
 use crate::wire::codec;
 
 /// An entry in memory.
@@ -33,6 +33,8 @@ pub(super) struct Log<C> {
     base_lsn: Lsn,
     slots: VecDeque<Slot<C>>,
     bytes: usize,
+    /// Of all entries that this boot has committed.
+    committed_bytes: usize,
     durable: Lsn,
     /// The members at the last committed entry, and at every later one that changes them.
     memberships: Vec<(LogIndex, Membership)>,
@@ -48,6 +50,7 @@ impl<C: serde::Serialize> Log<C> {
             base_lsn: Lsn::new(0),
             slots: VecDeque::new(),
             bytes: 0,
+            committed_bytes: 0,
             durable: Lsn::new(0),
             memberships: Vec::new(),
             fallback: Membership::default(),
@@ -171,13 +174,23 @@ impl<C: serde::Serialize> Log<C> {
     }
 
     /// Everything up to there is committed: forgets older members, and entries beyond what is kept
-    /// for those that lag.
-    pub(super) fn on_committed(&mut self, committed: LogIndex, retained: usize) {
+    /// for those that lag. More is kept of what is above `needed`: else a member whose snapshot
+    /// takes longer than the log lasts would need the next one, for ever.
+    pub(super) fn on_committed(
+        &mut self,
+        committed: LogIndex,
+        retained: usize,
+        needed: Option<LogIndex>,
+    ) {
+        let size = self.slot(committed).map_or(0, |slot| slot.size);
+        self.committed_bytes = self.committed_bytes.saturating_add(size);
         while self.memberships.get(1).is_some_and(|(index, _)| *index <= committed) {
             self.memberships.remove(0);
         }
         while self.slots.len() > retained || self.bytes > RETAINED_BYTES_MAX {
-            if self.slots.front().is_none_or(|slot| slot.entry.index > committed) {
+            let has_room = self.bytes <= NEEDED_BYTES_MAX && self.slots.len() <= RETAINED_MAX;
+            let upto = needed.filter(|_| has_room).map_or(committed, |at| at.min(committed));
+            if self.slots.front().is_none_or(|slot| slot.entry.index > upto) {
                 return;
             }
             let Some(slot) = self.slots.pop_front() else { return };
@@ -185,6 +198,11 @@ impl<C: serde::Serialize> Log<C> {
             self.base = Position { term: slot.entry.term, index: slot.entry.index };
             (self.base_chain, self.base_lsn) = (slot.chain, slot.lsn);
         }
+    }
+
+    /// Bytes of all entries that this boot has committed.
+    pub(super) fn committed_bytes(&self) -> usize {
+        self.committed_bytes
     }
 
     /// The entries after `prev`, at least one if there is one, else at most `bytes` in all.

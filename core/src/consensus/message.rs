@@ -18,6 +18,8 @@
 //!
 //! Every message names its sender's term and leaves only when the record of that term is durable.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Chunk, Entry, Member, Position};
@@ -37,6 +39,8 @@ pub struct Message<C> {
     pub to: DiskId,
     /// The speaker's term.
     pub term: Term,
+    /// For how long the speaker votes for nobody when it has heard a leader.
+    pub silence: Duration,
     /// What it says.
     pub body: Body<C>,
 }

@@ -1,5 +1,7 @@
 //! What a snapshot holds of a group beside its ledger.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Membership, Position};
@@ -16,6 +18,8 @@ pub struct SnapshotMetadata {
     pub term: Term,
     /// Whom the node voted for in that term.
     pub vote: Option<DiskId>,
+    /// The longest silence that it may owe; `None`: the default.
+    pub silence: Option<Duration>,
     /// Boots of the disk so far.
     pub boots: u64,
     /// The journal record of the last of them.

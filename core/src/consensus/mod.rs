@@ -15,7 +15,8 @@
 //! | hard state, log, record | its parts, and the records that they fold from |
 //! | raft | the machines: who gets an input, and what follows from any |
 //! | trust | who is believed, and in which term |
-//! | election | what this member is in its term; pre-votes, votes, silence |
+//! | election, election timer | what this member is in its term; pre-votes, votes, silence |
+//! | durability | how its disk keeps up |
 //! | append | a member that is led |
 //! | leader state | a leader's term, with the machines below |
 //! | replication, rounds, progress | what a quorum holds, who answered when, how each is fed |
@@ -31,7 +32,9 @@ mod chunk;
 mod command;
 mod config;
 mod configuration;
+mod durability;
 mod election;
+mod election_timer;
 mod entry;
 mod envelope;
 mod group;
@@ -59,6 +62,7 @@ mod trust;
 pub use chunk::Chunk;
 pub use command::Command;
 pub use config::ConsensusConfig;
+pub use durability::STALLED_AFTER;
 pub use entry::{Entry, Origin, Payload, Position};
 pub use group::Group;
 pub use input::{Event, Input};

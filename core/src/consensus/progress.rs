@@ -71,6 +71,14 @@ impl Progress {
         matches!(self.mode, Mode::Snapshot(_))
     }
 
+    /// The entry from which the member goes on, once it has the snapshot that it is sent.
+    pub(super) fn continues_from(&self) -> LogIndex {
+        match &self.mode {
+            Mode::Snapshot(sending) => sending.index,
+            Mode::Probe { .. } | Mode::Pipeline(_) => self.matched,
+        }
+    }
+
     /// Keeps the member's silence, and shows what was lost.
     pub(super) fn beat<C: Command>(&mut self, cx: &mut Cx<'_>, state: &State<C>, round: u64) {
         let probe = Position::default();

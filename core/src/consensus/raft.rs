@@ -9,6 +9,7 @@
 
 use super::append::{self, Round};
 use super::command::Command;
+use super::durability::{Durability, Pace};
 use super::election::Election;
 use super::input::News;
 use super::joining::Joining;
@@ -19,7 +20,7 @@ use super::state::State;
 use super::submissions::Submissions;
 use super::trust::{self, Speaker};
 use super::{Body, Chunk, Entry, Event, Input, Member, Message as GroupMessage, Origin, Payload};
-use crate::ids::{LogIndex, NodeId};
+use crate::ids::{LogIndex, Lsn, NodeId};
 use crate::invariant::{Inv, Violation};
 use crate::limits::{READS_MAX, SUBMISSIONS_MAX};
 use crate::machine::{Cx, Events, Wake};
@@ -30,6 +31,7 @@ use crate::stat::Stat;
 pub(super) struct Raft<C> {
     has_started: bool,
     pub(super) election: Election,
+    pub(super) durability: Durability,
     joining: Joining,
     pub(super) submissions: Submissions<C>,
     pub(super) reads: Reads,
@@ -41,6 +43,7 @@ impl<C: Command> Raft<C> {
         Self {
             has_started: false,
             election: Election::new(),
+            durability: Durability::default(),
             joining: Joining::new(),
             submissions: Submissions::new(),
             reads: Reads::default(),
@@ -57,7 +60,7 @@ impl<C: Command> Raft<C> {
         match input {
             Input::Start => self.on_start(cx, state),
             Input::Wake => self.on_wake(cx, state),
-            Input::Durable(lsn) => state.on_durable(lsn),
+            Input::Durable(lsn) => self.on_durable(cx, state, lsn),
             Input::Received { from, msg } => self.on_received(cx, state, from, *msg),
             Input::Propose(command) => self.on_propose(cx, state, command),
             Input::Submit(command) => self.submissions.on_submit(cx, command),
@@ -71,6 +74,7 @@ impl<C: Command> Raft<C> {
         }
         if self.has_started {
             self.advance(cx, state);
+            self.durability.on_handled(cx, state.config(), state.committed_lsn());
         }
         let mut events = Events::none();
         self.news.drain(..).for_each(|event| events.push(event));
@@ -87,6 +91,7 @@ impl<C: Command> Raft<C> {
             // Without a leader there is nobody to send them to: who is heard next sends them.
             self.submissions.next_wake().filter(|_| self.election.leader().is_some()),
             self.reads.next_wake(),
+            self.durability.next_wake(state.config()),
         ];
         wakes.into_iter().fold(None, Wake::earliest)
     }
@@ -106,16 +111,29 @@ impl<C: Command> Raft<C> {
 
     fn on_start(&mut self, cx: &mut Cx<'_>, state: &mut State<C>) {
         self.has_started = true;
+        self.durability.on_start(cx.out.appended());
         if state.boot(cx) {
             self.news.extend(self.election.on_start(cx, state));
         }
     }
 
     fn on_wake(&mut self, cx: &mut Cx<'_>, state: &mut State<C>) {
-        if self.has_started {
-            self.news.extend(self.election.on_wake(cx, state));
-            self.joining.on_wake(cx, state);
+        if !self.has_started {
+            return;
         }
+        self.durability.on_time(cx, state.config());
+        if self.durability.is_outrun(state.committed_lsn()) {
+            self.on_transfer(cx, state);
+        }
+        self.news.extend(self.election.on_pace(cx, state, self.durability.pace()));
+        self.news.extend(self.election.on_wake(cx, state));
+        self.joining.on_wake(cx, state);
+    }
+
+    fn on_durable(&mut self, cx: &mut Cx<'_>, state: &mut State<C>, lsn: Lsn) {
+        state.on_durable(lsn);
+        let slow = self.durability.on_durable(cx.now(), state.config(), lsn);
+        self.election.timer.on_synced(cx, state.config(), slow);
     }
 
     fn on_propose(&mut self, cx: &mut Cx<'_>, state: &mut State<C>, command: C) {
@@ -143,6 +161,12 @@ impl<C: Command> Raft<C> {
     ) {
         if !self.has_started || !trust::is_believed(state, from, &msg) {
             return cx.count(Stat::MessageForeign);
+        }
+        if self.durability.pace() == Pace::Stalled {
+            return cx.count(Stat::CapRefused);
+        }
+        if let Some(leading) = self.election.leading_mut() {
+            leading.replication.on_silence(msg.from, msg.silence);
         }
         let by = Speaker { member: msg.from, term: msg.term };
         if matches!(msg.body, Body::Append { .. } | Body::Chunk { .. }) {
@@ -263,7 +287,10 @@ impl<C: Command> Raft<C> {
 
     /// Everything up to `index` is committed: tells the role, in order.
     fn commit_to(&mut self, cx: &mut Cx<'_>, state: &mut State<C>, index: LogIndex) {
-        while let Some(Entry { term, index, origin, payload }) = state.commit_next(cx, index) {
+        let leading = self.election.leading();
+        let needed = leading.and_then(|leading| leading.replication.needed(cx.now(), state));
+        while let Some(entry) = state.commit_next(cx, index, needed) {
+            let Entry { term, index, origin, payload } = entry;
             match payload {
                 Payload::Opened => self.news.extend(self.election.on_opened(state, term)),
                 Payload::Membership(members) => {

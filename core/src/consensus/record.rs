@@ -1,5 +1,7 @@
 //! The part of a journal that belongs to a group, as its recovery folds it.
 
+use std::time::Duration;
+
 use super::{Chunk, Entry, Membership};
 use crate::ids::{DiskId, GroupId, Term};
 
@@ -36,4 +38,6 @@ pub enum GroupRecord<'a, C> {
     },
     /// See `Record::Chunk`.
     Chunk(&'a Chunk),
+    /// See `Record::Silence`.
+    Silence(Duration),
 }

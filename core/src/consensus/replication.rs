@@ -24,6 +24,8 @@ pub(super) struct Replication {
     since: Instant,
     /// When the next heartbeat is due.
     beat_at: Instant,
+    /// The shortest silence that a member has promised in this term, or this one would.
+    silence: Duration,
     rounds: Rounds,
     others: BTreeMap<DiskId, Progress>,
 }
@@ -32,7 +34,8 @@ impl Replication {
     /// A term that begins. Its first entries go out with the first round.
     pub(super) fn new<C: Command>(now: Instant, state: &State<C>) -> Self {
         let (rounds, others) = (Rounds::new(), BTreeMap::new());
-        let mut replication = Self { since: now, beat_at: now, rounds, others };
+        let silence = state.config().silence;
+        let mut replication = Self { since: now, beat_at: now, silence, rounds, others };
         replication.on_members(state);
         replication.begin_round(now, state.config());
         replication
@@ -64,6 +67,27 @@ impl Replication {
         for progress in self.others.values_mut() {
             progress.replicate(cx, state, round);
         }
+    }
+
+    /// A member says which silence it keeps.
+    pub(super) fn on_silence(&mut self, member: Member, theirs: Duration) {
+        if theirs < self.silence && self.feeds(member) {
+            let (node, ours) = (member.node, std::mem::replace(&mut self.silence, theirs));
+            tracing::warn!(%node, ?theirs, ?ours, "consensus.silence differs; the shorter counts");
+        }
+    }
+
+    /// How long the lease lasts from the send of a round that a majority answered.
+    pub(super) fn lease(&self, config: &ConsensusConfig) -> Duration {
+        config.lease(self.silence)
+    }
+
+    /// The entry above which members that answer need all of the log.
+    pub(super) fn needed<C: Command>(&self, now: Instant, state: &State<C>) -> Option<LogIndex> {
+        let is_heard =
+            |of: &&Progress| self.is_heard(of.member.disk, now, state.config().patience());
+        let needed = self.others.values().filter(is_heard).map(Progress::continues_from);
+        needed.filter(|index| *index >= state.log().base().index).min()
     }
 
     /// A member answers a round.
@@ -127,7 +151,8 @@ impl Replication {
 
     fn begin_round(&mut self, now: Instant, config: &ConsensusConfig) {
         self.rounds.begin(now, config.patience());
-        self.beat_at = now.after(config.heartbeat);
+        let often = (self.silence / 3).max(ConsensusConfig::HEARTBEAT_MIN);
+        self.beat_at = now.after(config.heartbeat.min(often));
     }
 
     /// The highest index that a majority of the configured voters holds durably.

@@ -40,7 +40,7 @@ pub(super) struct State<C> {
     boots: u64,
     /// The record of the last boot.
     booted: Lsn,
-    hard_state: HardState,
+    pub(super) hard_state: HardState,
     log: Log<C>,
     committed: LogIndex,
     committed_lsn: Lsn,
@@ -132,6 +132,7 @@ impl<C: Command> State<C> {
             group: self.group,
             from: self.me,
             term: self.hard_state.term,
+            silence: self.config.silence,
             hard_state: self.hard_state.lsn,
             booted: self.booted,
         }
@@ -159,13 +160,14 @@ impl<C: Command> State<C> {
         }
         self.booted = cx.out.append(Record::Booted);
         self.boots = self.boots.saturating_add(1);
+        self.hard_state.keep_silence(cx, self.config.silence.max(self.hard_state.silence()));
         true
     }
 
     /// Votes, or enters into a higher term.
     pub(super) fn bind(&mut self, cx: &mut Cx<'_>, term: Term, vote: Option<DiskId>) {
         let lsn = cx.out.append(Record::HardState { term, vote });
-        self.hard_state = HardState { term, vote, lsn };
+        self.hard_state = HardState { term, vote, lsn, ..self.hard_state };
     }
 
     /// Appends an entry; one at or below the last replaces it and all after it. Gives how many.
@@ -180,13 +182,19 @@ impl<C: Command> State<C> {
     }
 
     /// Commits the next entry that says something new, if it is at or below `index`.
-    pub(super) fn commit_next(&mut self, cx: &mut Cx<'_>, index: LogIndex) -> Option<Entry<C>> {
+    /// `needed`: a member that is being fed lacks the entries above that one.
+    pub(super) fn commit_next(
+        &mut self,
+        cx: &mut Cx<'_>,
+        index: LogIndex,
+        needed: Option<LogIndex>,
+    ) -> Option<Entry<C>> {
         while self.committed < index {
             let slot = self.log.slot(self.committed.next())?;
             let (lsn, entry) = (slot.lsn, slot.entry.clone());
             cx.count(Stat::Committed);
             (self.committed, self.committed_lsn) = (entry.index, lsn);
-            self.log.on_committed(entry.index, self.config.retained_entries);
+            self.log.on_committed(entry.index, self.config.retained_entries, needed);
             let members = self.log.committed_membership();
             if entry.origin.is_some_and(|origin| !note(&mut self.origins, origin, members)) {
                 // The leader let no number into the log twice; should it have, it counts once.
@@ -235,6 +243,7 @@ impl<C: Command> State<C> {
         (self.group, self.joining) = (head.group, head.joining);
         (self.boots, self.booted) = (head.boots, head.booted);
         self.hard_state.replay(Lsn::new(0), head.term, head.vote);
+        self.hard_state.silence = head.silence;
         self.begin_after(Lsn::new(0), head);
     }
 
@@ -253,6 +262,7 @@ impl<C: Command> State<C> {
                 (self.boots, self.booted) = (self.boots.saturating_add(1), lsn);
             }
             GroupRecord::Booted => {}
+            GroupRecord::Silence(silence) => self.hard_state.silence = Some(silence),
             GroupRecord::HardState { term, vote } => self.hard_state.replay(lsn, term, vote),
             GroupRecord::Entry(entry) => {
                 let is_above = entry.index > self.committed;
@@ -291,6 +301,7 @@ impl<C: Command> State<C> {
             group: self.group,
             term: self.hard_state.term,
             vote: self.hard_state.vote,
+            silence: self.hard_state.silence,
             boots: self.boots,
             booted: self.booted,
             joining: self.joining,

@@ -17,6 +17,8 @@ const SILENCE: Duration = Duration::from_secs(1);
 const REST: Duration = Duration::from_millis(200);
 /// How long the disk may take to say whether what it has is the file.
 const JUDGED_WITHIN: Duration = Duration::from_secs(60);
+/// Nobody is told to wait for a file of which nothing has come for so long.
+const IN_VAIN_AFTER: Duration = Duration::from_secs(60);
 /// Nodes that are asked in turn.
 const SOURCES_MAX: usize = 16;
 
@@ -30,6 +32,10 @@ pub(super) struct Fetch {
     givers: BTreeSet<NodeId>,
     /// So many bytes are written, without a gap.
     written: u64,
+    /// Since when nothing has come.
+    since: Instant,
+    /// Who has said since then that it lacks the file.
+    lacking: BTreeSet<NodeId>,
     /// So many are asked for.
     asked: u64,
     /// What happens next if nothing comes.
@@ -41,7 +47,17 @@ pub(super) struct Fetch {
 impl Fetch {
     pub(super) fn new(file: StoredFile, now: Instant) -> Self {
         let (sources, givers) = (Vec::new(), BTreeSet::new());
-        Self { file, sources, givers, written: 0, asked: 0, until: now, wanted_until: now }
+        Self {
+            file,
+            sources,
+            givers,
+            written: 0,
+            since: now,
+            lacking: BTreeSet::new(),
+            asked: 0,
+            until: now,
+            wanted_until: now,
+        }
     }
 
     /// These may have it too.
@@ -82,6 +98,8 @@ impl Fetch {
         }
         self.written = end;
         self.givers.insert(from);
+        self.since = cx.now();
+        self.lacking.clear();
         let file = self.file;
         cx.out.file(FileOrder::Write { file, offset, bytes });
         if self.is_whole() {
@@ -100,6 +118,7 @@ impl Fetch {
     pub(super) fn on_lack(&mut self, now: Instant, from: NodeId) {
         if self.sources.first() == Some(&from) && !self.is_whole() {
             self.until = now.after(REST);
+            self.lacking.insert(from);
         }
     }
 
@@ -121,6 +140,13 @@ impl Fetch {
             self.sources.rotate_left(1);
         }
         self.ask(cx, config);
+    }
+
+    /// Whether every source lacks it, or none has answered for long.
+    pub(super) fn is_in_vain(&self, now: Instant) -> bool {
+        let is_nowhere = self.sources.iter().all(|source| self.lacking.contains(source));
+        !self.is_whole()
+            && now >= self.since.after(if is_nowhere { SILENCE } else { IN_VAIN_AFTER })
     }
 
     /// Whether all of it is written, and not yet judged.

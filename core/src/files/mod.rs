@@ -80,6 +80,11 @@ impl Files {
         self.held.contains_key(&file)
     }
 
+    /// Whether a file is asked for and, as far as can be known, nobody has it.
+    pub fn is_nowhere(&self, file: FileHash, now: Instant) -> bool {
+        self.fetches.get(&file).is_some_and(|fetch| fetch.is_in_vain(now))
+    }
+
     /// Somebody here needs a file, which these nodes may have.
     pub fn on_wanted(&mut self, cx: &mut Cx<'_>, file: StoredFile, sources: &[NodeId]) {
         let now = cx.now();

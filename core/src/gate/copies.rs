@@ -97,6 +97,10 @@ impl Copies {
             return None;
         }
         let archive = ledger.archive(id).filter(|file| !self.files.has(file.hash))?;
+        let is_kept = kept(ledger, self.archives).any(|file| file == archive);
+        if !is_kept || self.files.is_nowhere(archive.hash, cx.now()) {
+            return Some(ledger.job(id).map_or(Refusal::Forgotten(id), |_| Refusal::StatsLost(id)));
+        }
         self.files.on_wanted(cx, archive, &self.peers);
         Some(Refusal::ArchiveComing(id))
     }
@@ -201,10 +205,7 @@ impl Copies {
                 self.files.on_wanted(cx, file, &self.peers);
             }
         }
-        let mut room = self.archives;
-        for (_, archive) in ledger.archives().take(ARCHIVES_MAX) {
-            let Some(left) = room.checked_sub(archive.bytes) else { return };
-            room = left;
+        for archive in kept(ledger, self.archives) {
             self.files.on_wanted(cx, archive, &self.peers);
         }
     }
@@ -234,4 +235,12 @@ impl Copies {
     pub(super) fn check(&self) -> Result<(), Violation> {
         self.files.check()
     }
+}
+
+/// The archives that every gate is to have: the newest, as far as so many bytes go.
+fn kept(ledger: &GateLedger, room: u64) -> impl Iterator<Item = StoredFile> {
+    ledger.archives().take(ARCHIVES_MAX).scan(room, |room, (_, file)| {
+        *room = room.checked_sub(file.bytes)?;
+        Some(file)
+    })
 }

@@ -15,9 +15,11 @@ mod results;
 mod sessions;
 mod transitions;
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::models::{GateCommand, Job, Owner, PartEnd, Session};
+use super::models::{GateCommand, Job, Owner, PartEnd, Retention, Session};
 use crate::api::{Refusal, Tenant};
 use crate::bounded::BoundedMap;
 use crate::ids::{JobId, LogIndex, NodeId, PartId};
@@ -35,6 +37,8 @@ use sessions::SessionTable;
 pub struct GateLedger {
     jobs: JobTable,
     keys: BoundedMap<String, Key, KEYS_MAX>,
+    /// Keys of jobs below this one have been there for so long.
+    aged: (JobId, Duration),
     sessions: SessionTable,
 }
 
@@ -171,9 +175,9 @@ impl GateLedger {
                 }
                 ended
             }
-            GateCommand::Forget { before } => self.forget(*before),
-            GateCommand::Enrol { gate, disk, boot } => {
-                self.sessions.enrol(*gate, Session { index, disk: *disk, boot: *boot })
+            GateCommand::Age { by, retention } => self.age(index, *by, *retention),
+            GateCommand::Enrol { gate, disk, boot, ttl } => {
+                self.sessions.enrol(*gate, Session { index, disk: *disk, boot: *boot, ttl: *ttl })
             }
             GateCommand::Expire { session } => self.sessions.expire(*session),
             GateCommand::Own { job, session } => self.own(index, *job, *session),
@@ -293,7 +297,14 @@ impl GateLedger {
         })
     }
 
-    fn forget(&mut self, before: JobId) -> Applied {
+    fn age(&mut self, index: LogIndex, by: Duration, retention: Retention) -> Applied {
+        self.jobs.retain(retention);
+        self.aged.1 = self.aged.1.saturating_add(by);
+        if self.aged.1 < retention.keys {
+            return Applied::Overtaken;
+        }
+        let (before, _) =
+            std::mem::replace(&mut self.aged, (JobId::new(index.get()), Duration::ZERO));
         let Self { jobs, keys, .. } = self;
         keys.retain(|_, key| {
             key.job >= before || jobs.job(key.job).is_some_and(|job| !job.status.is_terminal())

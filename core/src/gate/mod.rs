@@ -39,7 +39,7 @@ mod state;
 mod stats;
 mod verdict;
 
-use crate::api::Reply;
+use crate::api::{Refusal, Reply};
 use crate::config::GateConfig;
 use crate::consensus::{Group, Input as GroupInput};
 use crate::flow::Level;
@@ -173,7 +173,7 @@ impl Gate {
         clients.on_wake(cx);
         jobs.on_wake(cx, replica);
         peers.expire(cx, replica);
-        clients.forget_keys(cx, replica);
+        clients.ageing.on_wake(cx, replica);
     }
 
     /// This gate acts under the session that lasts at this instant.
@@ -208,7 +208,7 @@ impl Gate {
             }
             Event::StoodDown => {
                 jobs.queue.on_leader_changed();
-                clients.on_stood_down();
+                clients.ageing.on_stood_down();
                 peers.on_stood_down();
             }
             Event::Followed { leader: Some(_) } => {
@@ -253,6 +253,9 @@ impl Machine for Gate {
             Input::Wake => self.on_wake(cx),
             Input::Durable(lsn) => self.replica.tell(cx, GroupInput::Durable(lsn)),
             Input::Received { from, msg } => self.on_message(cx, from, *msg),
+            Input::Called { call, .. } if self.group().is_stalled() => {
+                cx.out.refuse(call, Refusal::DiskStalled);
+            }
             Input::Called { call: id, client, command } => {
                 let Self { replica, peers, clients, copies, jobs } = self;
                 match copies.on_called(cx, replica, &command) {
@@ -270,7 +273,7 @@ impl Machine for Gate {
             Input::Engine(_) => cx.count(Stat::InputForeign),
             Input::Unknown { .. } => cx.count(Stat::MessageUnknown),
             Input::File(news) => self.copies.on_news(cx, &mut self.replica, news),
-            Input::Drain => self.peers.drain(),
+            Input::Drain | Input::Quit => self.peers.drain(),
         }
         self.settle(cx);
         if self.is_drained() {
@@ -303,7 +306,7 @@ impl Role for Gate {
         Ok(Self {
             replica: Replica::recover(config.node, consensus, every, boot, disk)?,
             peers: Peers::new(&config, boot.id),
-            clients: Clients::new(&config.admission),
+            clients: Clients::new(&config),
             copies: Copies::new(&config),
             jobs: Jobs::new(&config, boot.id),
         })

@@ -99,7 +99,7 @@ impl Peers {
         }
         // A leader answers itself at every step.
         if replica.may_speak(now) && self.grants.renew(now, replica.in_flight(), held.index) {
-            self.tenure.extend(held.index, now.after(self.ttl));
+            self.tenure.extend(held.index, now.after(self.ttl.min(held.ttl)));
         }
         self.tenure.session(now).filter(|session| *session == held.index)
     }
@@ -151,12 +151,15 @@ impl Peers {
         if !replica.may_speak(cx.now()) {
             return cx.count(Stat::MessageStale);
         }
-        match self.grants.on_beat(cx, replica.ledger(), replica.in_flight(), from, beat) {
-            Granted::Nothing => {}
-            Granted::Enrolment => {
-                let SessionBeat { disk, boot, .. } = *beat;
-                replica.propose(cx, GateCommand::Enrol { gate: from, disk, boot });
-            }
+        let granted = self.grants.on_beat(cx, replica.ledger(), replica.in_flight(), from, beat);
+        // Longer renewals wait until every later leader knows of them.
+        let is_short = matches!(granted, Granted::Renewal(ack) if ack.ttl < self.ttl);
+        if granted == Granted::Enrolment || is_short {
+            let SessionBeat { disk, boot, .. } = *beat;
+            replica.propose(cx, GateCommand::Enrol { gate: from, disk, boot, ttl: self.ttl });
+        }
+        match granted {
+            Granted::Nothing | Granted::Enrolment => {}
             Granted::Renewal(ack) if from == replica.group().me().node => {
                 self.tenure.on_ack(cx, replica.group().boots(), &ack);
             }

@@ -20,15 +20,12 @@ use crate::stats::{Lived, fit};
 /// One line about a job.
 pub(super) fn summary(id: JobId, job: &Job) -> JobSummary {
     let (name, status, times) = (job.name.clone(), job.status, job.times);
-    let thresholds = || job.result.iter().flat_map(|result| result.thresholds.iter());
-    let is_open = |one: &ThresholdOutcome| one.ok.is_none() && one.observed_micro.is_some();
-    let is_incomplete = job.result.as_ref().is_some_and(|result| result.is_degraded());
     JobSummary {
         job: id,
         name,
         status,
-        degraded: is_incomplete || thresholds().any(is_open),
-        thresholds_failed: thresholds().any(|one| one.ok == Some(false)),
+        degraded: job.kept.as_ref().is_some_and(|kept| kept.is_degraded),
+        thresholds_failed: job.kept.as_ref().is_some_and(|kept| kept.has_failed_threshold),
         position: None,
         times,
     }
@@ -42,7 +39,7 @@ pub(super) fn view(
     live: &[WorkflowView],
     windows: Vec<WindowView>,
 ) -> JobView {
-    if let Some(result) = &job.result {
+    if let Some(result) = &job.result() {
         return JobView { reason: reason(job), windows, times: job.times, ..ended(result) };
     }
     let plan = job.plan.as_deref();

@@ -1,6 +1,8 @@
 //! What a node writes to its journal: hard state and log entries. A flat sum; variants are
 //! append-only.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::consensus::{Chunk, Entry, GroupRecord, Membership, SnapshotMetadata};
@@ -48,6 +50,9 @@ pub enum Record {
     /// A piece of a snapshot from the leader. The last one puts the snapshot in the place of the
     /// log and the ledger.
     Chunk(Chunk),
+    /// From here on the node owes leaders no longer silence than this: what the next boot keeps,
+    /// whatever its own file says.
+    Silence(Duration),
 }
 
 impl From<Entry<GateCommand>> for Record {
@@ -71,6 +76,7 @@ impl Record {
             Self::Formed { .. }
             | Self::Joining { .. }
             | Self::Booted
+            | Self::Silence(_)
             | Self::HardState { .. }
             | Self::Joined { .. }
             | Self::Chunk(_) => self.of_any(),
@@ -85,6 +91,7 @@ impl Record {
             Self::Formed { .. }
             | Self::Joining { .. }
             | Self::Booted
+            | Self::Silence(_)
             | Self::HardState { .. }
             | Self::Joined { .. }
             | Self::Chunk(_) => self.of_any(),
@@ -97,6 +104,7 @@ impl Record {
                 Some(GroupRecord::Formed { group: *group, membership })
             }
             Self::Joining { replaces } => Some(GroupRecord::Joining { replaces: *replaces }),
+            Self::Silence(silence) => Some(GroupRecord::Silence(*silence)),
             Self::Booted => Some(GroupRecord::Booted),
             Self::HardState { term, vote } => {
                 Some(GroupRecord::HardState { term: *term, vote: *vote })

@@ -22,7 +22,7 @@ use crate::fixed::{take, take_u16, take_u32, take_u64};
 /// The first four bytes of a segment.
 pub const MAGIC: [u8; 4] = *b"HYSJ";
 /// The format version of segments and snapshots.
-pub const VERSION: u16 = 9;
+pub const VERSION: u16 = 10;
 /// Bytes of a segment's header.
 pub const HEADER_LEN: usize = 52;
 /// Bytes of a record before its payload.
@@ -216,7 +216,7 @@ mod tests {
         let mut bytes = vec![];
         write_header(&HEADER, &mut bytes);
         assert_eq!(bytes.len(), HEADER_LEN);
-        assert_eq!(bytes[..8], *b"HYSJ\x09\x00\x00\x00");
+        assert_eq!(bytes[..8], *b"HYSJ\x0a\x00\x00\x00");
         for (at, word) in [(8, 1), (16, 2), (24, 3), (32, 4), (40, 5)] {
             assert_eq!(bytes[at..at + 8], u64::to_le_bytes(word));
         }
@@ -235,10 +235,10 @@ mod tests {
     fn another_version_is_told_from_damage() {
         let mut bytes = vec![];
         write_header(&HEADER, &mut bytes);
-        bytes[4] = 10;
+        bytes[4] = 99;
         let crc = crc32c(&bytes[..HEADER_LEN - 4]).to_le_bytes();
         bytes[HEADER_LEN - 4..].copy_from_slice(&crc);
-        assert_eq!(parse_header(&bytes), Err(Fault::Version { found: 10, ours: VERSION }));
+        assert_eq!(parse_header(&bytes), Err(Fault::Version { found: 99, ours: VERSION }));
     }
 
     #[test]

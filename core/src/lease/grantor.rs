@@ -15,7 +15,7 @@ use crate::timers::Timers;
 /// and not forgotten.
 #[derive(Clone, Debug)]
 pub struct Grantor {
-    wait: Duration,
+    lease: LeaseConfig,
     granted: Timers<RunId>,
 }
 
@@ -23,13 +23,17 @@ impl Grantor {
     /// Nothing granted.
     #[must_use]
     pub fn new(lease: LeaseConfig) -> Self {
-        let wait = grantor_wait(lease.ttl, lease.drift_ppm);
-        Self { wait, granted: Timers::new() }
+        Self { lease, granted: Timers::new() }
     }
 
     /// Counts a confirmation of `run` that leaves at `now`. The end only moves later.
     pub fn grant(&mut self, run: RunId, now: Instant) {
-        let end = now.after(self.wait);
+        self.inherit(run, now, self.lease.ttl);
+    }
+
+    /// The same for one of so long that a grantor before this one may have sent.
+    pub fn inherit(&mut self, run: RunId, now: Instant, ttl: Duration) {
+        let end = now.after(grantor_wait(ttl, self.lease.drift_ppm));
         let end = self.granted.deadline(&run).map_or(end, |earlier| earlier.max(end));
         self.granted.set(run, end);
     }

@@ -122,6 +122,8 @@ impl<'a> Open<'a> {
         if !self.confirmed {
             return self.vacated("its worker was lost before it started");
         }
+        let saved = self.run.saved.as_ref().and_then(|saved| saved.report.decoded());
+        let last = saved.iter().chain(last).max_by_key(|reported| reported.seq);
         let joined = self.run.joined;
         let span = self.workflow.planned_span().map(PlanTime::at);
         let until = at.max(joined).min(span.unwrap_or(at.max(joined)));
@@ -341,6 +343,8 @@ mod tests {
         let joined = PlanTime::at(Duration::from_secs(1));
         let covered = |first: u64| {
             let run = Run {
+                ttl: Duration::ZERO,
+                saved: None,
                 index: LogIndex::new(1),
                 worker: NodeId::new(20),
                 boot: BootId::new(1),
@@ -391,6 +395,8 @@ mod tests {
         let workflow = &plan.workflows[0];
         let share = &shares(&workflow.executor, &PartShare::whole(&workflow.executor), 3)[1];
         let run = Run {
+            ttl: Duration::ZERO,
+            saved: None,
             index: LogIndex::new(1),
             worker: NodeId::new(20),
             boot: BootId::new(1),

@@ -14,17 +14,18 @@
 use super::capacity::{capacity, is_full_for};
 use super::deadlines::Deadlines;
 use super::handlers::gate::{self, Offered, Then};
+use super::handlers::rivals;
 use super::handlers::worker::{self, Beat};
 use super::leases::Due;
 use super::ledger::Applied;
 use super::log::Log;
 use super::models::{Intent, ManagerCommand, Part, WorkflowKey};
 use super::progress::{Decision, View, decide};
-use super::reservations;
 use super::runs::Runs;
 use super::scheduling::Assigned;
 use super::sync::PartReporter;
 use super::verdicts::answer;
+use super::{reservations, saving};
 use crate::config::ManagerConfig;
 use crate::ids::{Fence, JobId, LogIndex, NodeId, PartId, ShardId, WorkflowIx};
 use crate::invariant::{Inv, Violation};
@@ -111,6 +112,9 @@ impl Leader {
         from: NodeId,
         msg: ToManager,
     ) {
+        if let Some(then) = rivals::on_message(cx, log, &self.sync, &msg) {
+            return self.perform(cx, log, seat, from, then);
+        }
         let (ledger, sync) = (log.ledger(), &mut self.sync);
         let then = match msg {
             ToManager::Heartbeat(beat) => {
@@ -186,7 +190,8 @@ impl Leader {
 
     fn on_probe(&mut self, cx: &mut Cx<'_>, log: &Log, seat: Seat<'_>, from: NodeId, probe: Probe) {
         self.deadlines.on_probe(cx.now(), from);
-        if log.may_speak(cx.now()) {
+        // One that cannot write could accept nothing: to gates its datacenter is away.
+        if log.may_speak(cx.now()) && !log.group().is_stalled() {
             let around = self.runs.around(seat.members);
             let fleet = self.runs.scheduling.fleet(log.ledger(), around);
             let mut capacity = capacity(cx.now(), log, &fleet, probe);
@@ -211,7 +216,13 @@ impl Leader {
             self.sync.tell_pressure(cx, log, from, beat.boot);
         }
         if hearing.is_answered {
-            answer(cx, log, from, (beat.boot, beat.seq), hearing.verdicts);
+            answer(
+                cx,
+                log,
+                from,
+                (beat.boot, beat.seq, Some(self.config.lease.ttl)),
+                hearing.verdicts,
+            );
         }
         for key in hearing.short {
             reservations::advance(cx, log, &self.runs.leases, key);
@@ -221,17 +232,20 @@ impl Leader {
         }
     }
 
-    fn on_report(&mut self, cx: &mut Cx<'_>, log: &Log, from: NodeId, report: Report) {
+    fn on_report(&mut self, cx: &mut Cx<'_>, log: &mut Log, from: NodeId, report: Report) {
         // What is about to be committed of a run stays as it was proposed.
         let is_ending = log.in_flight().contains(&Intent::EndRun(report.run.shard));
         if is_ending || !worker::is_open(log, (from, report.boot), report.run) {
             return cx.count(Stat::ReportStale);
         }
-        let key = WorkflowKey::of(report.run.shard);
+        let (run, key) = (report.run, WorkflowKey::of(report.run.shard));
         self.sync.pressure.on_report(cx);
         self.sync.cut(cx, log, self.runs.seen(), key);
         self.sync.on_report(cx, report);
         self.sync.cut(cx, log, self.runs.seen(), key);
+        if let Some(reported) = self.sync.reported(run.shard) {
+            saving::on_reported(cx, log, &self.runs.leases, (run, reported), self.sync.reporting());
+        }
     }
 
     /// Runs may issue load for the first time.
@@ -299,6 +313,7 @@ impl Leader {
             ManagerCommand::Scale { .. } if has_changed => return self.on_scaled(cx, log, job),
             ManagerCommand::Claim { .. } => return self.report(cx, log, job),
             ManagerCommand::Scale { .. } | ManagerCommand::Ran { .. } => return,
+            ManagerCommand::Save { .. } => return,
             ManagerCommand::Close { .. } | ManagerCommand::Expire { .. } => {
                 return self.forget(log, job);
             }

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use super::ceilings::{self, Demand, Nature, Want};
 use super::models::{Run, WorkflowKey};
+use super::plan_clock::PlanClock;
 use crate::config::LeaseConfig;
 use crate::ids::{BootId, JobId, NodeId, RunId, ShardId};
 use crate::input::Progress;
@@ -98,17 +99,6 @@ struct Listed {
     has_plan_time: bool,
 }
 
-/// Plan time of a running workflow on this node's clock.
-#[derive(Clone, Debug)]
-struct PlanClock {
-    at: Instant,
-    plan: PlanTime,
-    /// Taken over from an earlier life, which may have known better than the ledger.
-    is_recovered: bool,
-    /// By how much reported plan times were behind ours: lowest, highest.
-    behind: Option<(i64, i64)>,
-}
-
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Key {
     /// The last confirmation of the shard's run expired while its worker still listed it.
@@ -179,8 +169,9 @@ impl Leases {
             && run.may_have_issued()
         {
             lease.ceiling = run.reserved;
+            lease.heard.from = run.saved.as_ref().and_then(|saved| saved.seen_from);
             lease.was_confirmed = true;
-            self.grants.grant(id, cx.now());
+            self.grants.inherit(id, cx.now(), run.ttl);
         }
     }
 
@@ -308,7 +299,8 @@ impl Leases {
         }
         self.grants.grant(lease.run, cx.now());
         cx.count(Stat::RunConfirmed);
-        let (ttl, ceiling, vus) = (self.config.ttl, lease.ceiling, lease.executor.told_vus());
+        let ttl = self.config.ttl.min(run.ttl);
+        let (ceiling, vus) = (lease.ceiling, lease.executor.told_vus());
         let closes = lease.growth.closes.is_some();
         Some(VerdictKind::Issue { ttl, ceiling, plan_time, vus, closes })
     }
@@ -478,21 +470,5 @@ impl Lease {
     /// Whether it may ever have been confirmed.
     pub(super) fn was_confirmed(&self) -> bool {
         self.was_confirmed
-    }
-}
-
-impl PlanClock {
-    fn on_first_reported(&mut self, now: Instant, reported: PlanTime, is_original: bool) {
-        let ours = self.plan.after(now.since(self.at));
-        if self.is_recovered {
-            if reported > ours {
-                self.plan = reported;
-                self.at = now;
-            }
-        } else if is_original {
-            let behind = ours.as_nanos().saturating_sub(reported.as_nanos());
-            let (least, most) = self.behind.unwrap_or((behind, behind));
-            self.behind = Some((least.min(behind), most.max(behind)));
-        }
     }
 }

@@ -27,7 +27,7 @@ use super::stats;
 use super::workflow_lifecycle::readiness;
 use crate::bounded::{BoundedMap, BoundedVec};
 use crate::flow::retry::Budget;
-use crate::ids::{Fence, JobId, LogIndex, NodeId, PartId, PartIx, ShardId};
+use crate::ids::{Fence, GroupId, JobId, LogIndex, NodeId, PartId, PartIx, ShardId};
 use crate::invariant::{Inv, Violation};
 use crate::limits;
 use crate::plan::{Executor, Plan, PlanTime, Priority, Readiness, Share, shares};
@@ -42,7 +42,8 @@ const LEAST_GAP: Duration = Duration::from_millis(1);
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct ManagerLedger {
     parts: BoundedMap<JobId, Part, { limits::PARTS_MAX }>,
-    tombstones: BoundedMap<PartId, Tombstone, { limits::TOMBSTONES_MAX }>,
+    /// Every group of gates counts its jobs from one.
+    tombstones: BoundedMap<(GroupId, PartId), Tombstone, { limits::TOMBSTONES_MAX }>,
 }
 
 /// Whether a command changed anything.
@@ -58,6 +59,9 @@ pub enum Applied {
 impl ManagerLedger {
     /// Takes the committed command at `index`.
     pub fn apply(&mut self, index: LogIndex, command: &ManagerCommand) -> Applied {
+        if command.gates().is_some_and(|gates| self.is_taken(command.job(), gates)) {
+            return Applied::Ignored;
+        }
         let changed = match command {
             ManagerCommand::Accept { part, gate, fence, plan } => {
                 self.accept(*part, *gate, *fence, plan)
@@ -78,19 +82,10 @@ impl ManagerLedger {
             ManagerCommand::Split { part, workflow, shards } => {
                 self.part_mut(*part).and_then(|part| workflows::split(part, *workflow, *shards))
             }
-            ManagerCommand::Assign { shard, worker, boot, first } => {
-                let run = Run {
-                    index,
-                    worker: *worker,
-                    boot: *boot,
-                    first: *first,
-                    reserved: *first,
-                    joined: PlanTime::ZERO,
-                    is_handed: false,
-                    ended: None,
-                };
-                self.assign(*shard, run)
+            ManagerCommand::Assign { shard, worker, boot, first, ttl } => {
+                self.assign(*shard, Run::new(index, *worker, *boot, *first, *ttl))
             }
+            ManagerCommand::Save { run, saved } => self.save(*run, saved),
             ManagerCommand::Started { part, workflow, at } => {
                 self.part_mut(*part).and_then(|part| workflows::start(part, *workflow, *at))
             }
@@ -141,9 +136,14 @@ impl ManagerLedger {
         self.parts.get(&part.job).filter(|known| known.id == part)
     }
 
-    /// What remains of a part.
-    pub fn tombstone(&self, part: PartId) -> Option<&Tombstone> {
-        self.tombstones.get(&part)
+    /// Whether the job of this number that is here is of another group of gates.
+    pub fn is_taken(&self, job: JobId, gates: GroupId) -> bool {
+        self.of_job(job).is_some_and(|part| part.offer.group != gates)
+    }
+
+    /// What remains of a part of these gates.
+    pub fn tombstone(&self, gates: GroupId, part: PartId) -> Option<&Tombstone> {
+        self.tombstones.get(&(gates, part))
     }
 
     /// A workflow's state.
@@ -201,7 +201,7 @@ impl ManagerLedger {
     pub fn check_all(&self) -> Result<(), Violation> {
         let wrong = |inv, detail: String| Err(Violation::new(inv, detail));
         for (job, part) in self.parts.iter() {
-            if part.id.job != *job || self.tombstones.contains_key(&part.id) {
+            if part.id.job != *job || self.tombstones.contains_key(&(part.offer.group, part.id)) {
                 return wrong(Inv::NoResurrection, format!("{:?} lives and is buried", part.id));
             }
             for (ix, state) in part.states() {
@@ -241,7 +241,7 @@ impl ManagerLedger {
     }
 
     fn accept(&mut self, id: PartId, gate: NodeId, fence: Fence, plan: &Plan) -> Option<()> {
-        if self.tombstone(id).is_some_and(|tombstone| !tombstone.allows(fence)) {
+        if self.tombstone(fence.group, id).is_some_and(|tombstone| !tombstone.allows(fence)) {
             return None;
         }
         if let Some(part) = self.parts.value_mut(&id.job) {
@@ -274,7 +274,7 @@ impl ManagerLedger {
             halt: None,
         };
         self.parts.insert(id.job, part).ok()?;
-        self.tombstones.remove(&id);
+        self.tombstones.remove(&(fence.group, id));
         Some(())
     }
 
@@ -348,7 +348,7 @@ impl ManagerLedger {
             return None;
         }
         let ended = Ended { outcome: outcome.clipped(), ceiling: *ceiling, until: *until };
-        run.ended = Some(ended);
+        (run.ended, run.saved) = (Some(ended), None);
         let worker = run.worker;
         state.totals.merge(totals);
         state.totals.fit();

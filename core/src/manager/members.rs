@@ -7,8 +7,25 @@ use crate::config::ManagerConfig;
 use crate::ids::{BootId, NodeId};
 use crate::lease::FOLLOWERS_HEAR_EVERY;
 use crate::machine::{Cx, Machine as _};
-use crate::membership::{Input, MemberRole, Membership};
+use crate::membership::{Input, MemberRole, Membership, Standing};
+use crate::time::Instant;
 use crate::wire::Message;
+
+/// Workers that are known to live have sent a heartbeat within so many of their intervals.
+const BEATS_MISSED: u32 = 30;
+
+/// Whether the files of workers name this manager.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Listing {
+    /// Nothing tells.
+    Unknown,
+    /// Since then a worker lives, as members say, and none has beaten.
+    Doubted(Instant),
+    /// That has lasted too long.
+    Missing,
+    /// One has beaten.
+    Listed,
+}
 
 /// What is known of who lives.
 #[derive(Debug)]
@@ -16,6 +33,7 @@ pub(super) struct Members {
     pub(super) all: Membership,
     /// How often a worker beats.
     beats: Duration,
+    listing: Listing,
 }
 
 impl Members {
@@ -25,7 +43,7 @@ impl Members {
         let peers = (config.consensus.peers.clone(), MemberRole::Manager);
         let beats = config.lease.heartbeat_interval();
         let all = Membership::new(config.membership, me, peers);
-        Self { all: all.with_beats(beats * FOLLOWERS_HEAR_EVERY), beats }
+        Self { all: all.with_beats(beats * FOLLOWERS_HEAR_EVERY), beats, listing: Listing::Unknown }
     }
 
     /// Takes an input.
@@ -40,10 +58,37 @@ impl Members {
         let mut life = None;
         if let Message::Heartbeat(beat) = msg {
             life = Some((MemberRole::Worker, beat.boot));
+            self.listing = Listing::Listed;
         }
         if life.is_some() || self.all.standing(node).is_some() {
             self.handle(cx, Input::Heard { node, life });
         }
+    }
+
+    /// Time has passed.
+    pub(super) fn on_wake(&mut self, now: Instant) {
+        let has_workers = || {
+            self.all
+                .members()
+                .any(|one| one.role == MemberRole::Worker && one.standing == Standing::Alive)
+        };
+        self.listing = match self.listing {
+            Listing::Listed => Listing::Listed,
+            _ if !has_workers() => Listing::Unknown,
+            Listing::Unknown => Listing::Doubted(now),
+            Listing::Doubted(since) if now.since(since) > self.beats * BEATS_MISSED => {
+                tracing::error!(
+                    "no worker talks to this manager: add it to the `managers` of each"
+                );
+                Listing::Missing
+            }
+            lasting @ (Listing::Doubted(_) | Listing::Missing) => lasting,
+        };
+    }
+
+    /// Whether workers live and none talks to this manager: as the leader it would stop all load.
+    pub(super) fn is_unlisted(&self) -> bool {
+        self.listing == Listing::Missing
     }
 
     /// How often a worker's heartbeat reaches this node from here on.

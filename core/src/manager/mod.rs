@@ -17,6 +17,8 @@
 //! | `ceilings`, `reservations` | how far a run may go, and how far ahead that is committed |
 //! | `registry`, `members`, `health` | who lives, whose runs get on |
 //! | `handover` | what a worker that leaves gives to which peer |
+//! | `departure` | when this node may leave |
+//! | `saving` | when what open runs have measured is committed |
 //! | `endings`, `stats` | what a run and a workflow contributed, and what is declared missing |
 //! | `sync`, `windows`, `verdicts`, `pressure` | what gates and workers are told, and how often |
 //! | `deadlines`, `timeouts` | job time and what it ends |
@@ -27,6 +29,7 @@
 mod capacity;
 mod ceilings;
 mod deadlines;
+mod departure;
 mod dispatch;
 mod early;
 mod endings;
@@ -40,11 +43,13 @@ mod log;
 mod members;
 pub mod models;
 mod placement;
+mod plan_clock;
 mod pressure;
 mod progress;
 mod registry;
 mod reservations;
 mod runs;
+mod saving;
 mod schedule;
 mod scheduling;
 mod stats;
@@ -59,6 +64,7 @@ use std::convert::Infallible;
 pub use deadlines::TIMED_OUT;
 pub use ledger::{Applied, ManagerLedger};
 pub use models::{ManagerCommand, RunOutcome};
+
 pub use workflow_lifecycle::may_move;
 
 use crate::config::ManagerConfig;
@@ -76,6 +82,7 @@ use crate::stat::Stat;
 use crate::time::Instant;
 use crate::wire::{Message, ToManager};
 
+use departure::Departure;
 use early::Early;
 use handlers::worker::Beat;
 use leader::{Leader, Seat};
@@ -92,9 +99,7 @@ pub struct Manager {
     early: Early,
     members: Members,
     files: Files,
-    is_draining: bool,
-    /// When a draining leader tries again to hand over.
-    transfer_at: Option<Instant>,
+    departure: Departure,
 }
 
 impl Manager {
@@ -143,14 +148,12 @@ impl Manager {
 
     fn on_wake(&mut self, cx: &mut Cx<'_>) {
         self.files.on_wake(cx);
+        self.members.on_wake(cx.now());
         self.log.tell(cx, GroupInput::Wake);
         // Whether this node leads still is known once the group's events are routed.
         self.settle(cx);
         if !self.leads() {
             return;
-        }
-        if self.transfer_at.is_some_and(|at| at <= cx.now()) {
-            self.transfer(cx);
         }
         self.leader.on_wake(cx, &mut self.log);
     }
@@ -159,6 +162,8 @@ impl Manager {
         self.members.on_heard(cx, from, &msg);
         if let Message::Probe(_) = msg {
             self.want_files(cx, from);
+        } else if let Message::Heartbeat(beat) = &msg {
+            self.departure.on_heartbeat(cx.now(), &self.config, beat);
         }
         if let Message::Swim(msg) = msg {
             self.members.handle(cx, membership::Input::Received { from, msg });
@@ -171,7 +176,8 @@ impl Manager {
             match ToManager::of(msg) {
                 None => cx.count(Stat::MessageForeign),
                 Some(msg) if is_led => {
-                    let seat = Seat { members: &self.members.all, is_draining: self.is_draining };
+                    let seat =
+                        Seat { members: &self.members.all, is_draining: self.departure.is_asked() };
                     self.leader.on_message(cx, &mut self.log, seat, from, msg);
                 }
                 Some(ToManager::Heartbeat(beat)) => self.early.keep(cx, from, beat),
@@ -198,7 +204,6 @@ impl Manager {
                 Some(Event::StoodDown) => {
                     self.members.on_leader_changed(cx, false);
                     self.leader = Leader::new(&self.config);
-                    self.transfer_at = None;
                 }
                 Some(Event::Applied { index, command, outcome, .. }) if self.leads() => {
                     self.leader.on_applied(cx, &mut self.log, index, &command, outcome);
@@ -222,15 +227,6 @@ impl Manager {
             let beat = Beat { from, at, beat: &beat };
             self.leader.on_heartbeat(cx, &mut self.log, &self.members.all, beat);
         }
-        self.transfer(cx);
-    }
-
-    /// A draining leader hands over, again and again until another leads.
-    fn transfer(&mut self, cx: &mut Cx<'_>) {
-        if self.is_draining && self.leads() && self.log.has_peers() {
-            self.transfer_at = Some(cx.now().after(self.config.consensus.election_max * 2));
-            self.log.tell(cx, GroupInput::Transfer);
-        }
     }
 }
 
@@ -245,10 +241,7 @@ impl Machine for Manager {
             Input::Wake => self.on_wake(cx),
             Input::Durable(lsn) => self.log.tell(cx, GroupInput::Durable(lsn)),
             Input::Received { from, msg } => self.on_received(cx, from, *msg),
-            Input::Drain => {
-                self.is_draining = true;
-                self.transfer(cx);
-            }
+            Input::Drain | Input::Quit => self.departure.on_drain(cx.now(), &self.log),
             Input::File(news) => {
                 // Nobody counts on what a manager has: who asks hears that it lacks it.
                 let _ = self.files.on_news(cx, news);
@@ -264,6 +257,7 @@ impl Machine for Manager {
             self.settle(cx);
         }
         self.log.on_settled(cx);
+        self.departure.advance(cx, &self.config, &mut self.log, self.members.is_unlisted());
         self.settle(cx);
         if self.is_drained() {
             self.members.handle(cx, membership::Input::Leave);
@@ -274,11 +268,11 @@ impl Machine for Manager {
     fn next_wake(&self) -> Option<Wake> {
         let group = Wake::earliest(self.log.next_wake(), self.members.all.next_wake());
         let group = Wake::earliest(group, self.files.next_wake());
+        let group = Wake::earliest(group, self.departure.next_wake());
         if !self.leads() {
             return group;
         }
-        let transfer = self.transfer_at.map(|at| Wake { at, why: "hand leadership over again" });
-        [self.leader.next_wake(), transfer].into_iter().fold(group, Wake::earliest)
+        Wake::earliest(group, self.leader.next_wake())
     }
 
     fn check(&self) -> Result<(), Violation> {
@@ -301,8 +295,7 @@ impl Role for Manager {
             leader: Leader::new(&config),
             early: Early::new(config.lease.ttl),
             files: Files::new(config.files),
-            is_draining: false,
-            transfer_at: None,
+            departure: Departure::default(),
             config,
         })
     }
@@ -323,6 +316,10 @@ impl Role for Manager {
 
     fn is_drained(&self) -> bool {
         let leads = self.group().leader() == Some(self.config.node);
-        self.is_draining && if self.log.has_peers() { !leads } else { self.is_idle() }
+        match self.log.has_peers() {
+            // A leader whose peers have all gone stands down by itself.
+            true => self.departure.is_free() && !leads,
+            false => self.departure.is_asked() && self.is_idle(),
+        }
     }
 }

@@ -206,7 +206,10 @@ impl Scheduling {
         let first = ceiling.unwrap_or(0).max(due_by_now(cx.now(), log.ledger(), leases, shard));
         reservations::advance(cx, log, leases, WorkflowKey::of(shard));
         let cost = log.ledger().cost(shard);
-        let is_in = log.propose(cx, ManagerCommand::Assign { shard, worker, boot, first });
+        let is_in = log.propose(
+            cx,
+            ManagerCommand::Assign { shard, worker, boot, first, ttl: self.config.lease.ttl },
+        );
         if is_in {
             let again = ceiling.is_some();
             cx.count(if again { Stat::ShardReassigned } else { Stat::ShardAssigned });
@@ -378,7 +381,10 @@ impl Scheduling {
         let is_wanted = state.is_some_and(|state| state.status == WorkflowStatus::Running)
             && self.workers.is_fit(worker, boot);
         if let Some(first) = reached.filter(|_| is_wanted)
-            && log.propose(cx, ManagerCommand::Assign { shard, worker, boot, first })
+            && log.propose(
+                cx,
+                ManagerCommand::Assign { shard, worker, boot, first, ttl: self.config.lease.ttl },
+            )
         {
             cx.count(Stat::RunHandedOver);
         } else {

@@ -42,6 +42,9 @@ const LIVE_EVERY: Duration = Duration::from_secs(1);
 /// A part that is accepted and not begun is reported so often.
 const ACCEPTED_EVERY: Duration = Duration::from_secs(5);
 
+/// A result that was told so often has no gate that waits for it.
+const TRIES_IN_VAIN: u32 = 4;
+
 /// What runs, for what is told about it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seen<'a> {
@@ -275,6 +278,16 @@ impl PartReporter {
     /// The newest report of a shard's open run.
     pub(super) fn reported(&self, shard: ShardId) -> Option<&Reported> {
         self.runs.get(&shard)
+    }
+
+    /// How many open runs have reported.
+    pub(super) fn reporting(&self) -> usize {
+        self.runs.len()
+    }
+
+    /// Whether a part's result was told again and again, and no gate wanted it.
+    pub(super) fn is_unclaimed(&self, job: JobId) -> bool {
+        self.tries.get(&job).is_some_and(|tries| *tries >= TRIES_IN_VAIN)
     }
 
     /// A run ended at a plan time; its last word is being committed.

@@ -7,6 +7,7 @@
 //! Invariant: cancel-bounded.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::log::Log;
 use super::registry::Registry;
@@ -35,7 +36,7 @@ impl Verdicts {
     pub(super) fn send(self, cx: &mut Cx<'_>, log: &Log, workers: &Registry) {
         for ((worker, boot), verdicts) in self.0 {
             if let Some(seq) = workers.newest_seq(worker, boot) {
-                answer(cx, log, worker, (boot, seq), verdicts);
+                answer(cx, log, worker, (boot, seq, None), verdicts);
             }
         }
     }
@@ -46,7 +47,7 @@ pub(super) fn answer(
     cx: &mut Cx<'_>,
     log: &Log,
     worker: NodeId,
-    (boot, seq): (BootId, u64),
+    (boot, seq, ttl): (BootId, u64, Option<Duration>),
     mut verdicts: Vec<Verdict>,
 ) {
     if !log.may_speak(cx.now()) {
@@ -54,5 +55,5 @@ pub(super) fn answer(
     }
     verdicts.truncate(RUNS_PER_WORKER_MAX);
     let Ok(verdicts) = BoundedVec::try_from(verdicts) else { return };
-    log.send(cx, worker, Confirm { boot, seq, verdicts });
+    log.send(cx, worker, Confirm { boot, seq, verdicts, ttl });
 }

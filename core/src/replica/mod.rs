@@ -6,9 +6,9 @@
 //! comes after it is not applied yet, so a role always sees the ledger as of the event that it
 //! handles.
 //!
-//! Every replica takes its own snapshots: when enough entries were committed since the last one,
-//! and at once when another member's ledger replaced its own, so that the journal need not keep
-//! what came before.
+//! Every replica takes its own snapshots: when enough entries or bytes were committed since the
+//! last one, and at once when another member's ledger replaced its own, so that the journal need
+//! not keep what came before.
 //!
 //! A decision of a leader is gone if leadership is lost before its commit; whoever leads then
 //! decides anew from the ledger. Without the leader's lease nothing is promised
@@ -28,7 +28,7 @@ use crate::digest;
 use crate::ids::{Boot, LogIndex, NodeId};
 use crate::invariant::{Inv, Violation};
 use crate::journal::{RecoverError, Recovered, Snapshot};
-use crate::limits::SETTLE_MAX;
+use crate::limits::{CHECKPOINT_BYTES, SETTLE_MAX};
 use crate::machine::{Cx, Machine as _, Wake};
 use crate::stat::Stat;
 use crate::time::Instant;
@@ -63,6 +63,8 @@ struct Checkpoints {
     every: u64,
     /// The last entry in the newest.
     last: LogIndex,
+    /// What the group had committed by then.
+    bytes: usize,
     /// Whatever was committed since.
     is_due: bool,
 }
@@ -99,7 +101,7 @@ impl<L: Ledger> Replica<L> {
             applied: last,
             events: VecDeque::new(),
             in_flight: BTreeSet::new(),
-            checkpoints: Checkpoints { every: every.max(1), last, is_due: false },
+            checkpoints: Checkpoints { every: every.max(1), last, bytes: 0, is_due: false },
             is_ledger_wanted: false,
             has_started: false,
             is_led: false,
@@ -161,6 +163,9 @@ impl<L: Ledger> Replica<L> {
                 consensus::Event::Led { .. } if !self.group.leads() => continue,
                 consensus::Event::Led { .. } => {
                     self.is_led = true;
+                    if self.has_peers() {
+                        tracing::info!(term = %self.group.term(), "this {} leads", L::ROLE);
+                    }
                     Event::Led
                 }
                 consensus::Event::StoodDown => {
@@ -205,8 +210,11 @@ impl<L: Ledger> Replica<L> {
         let committed = self.group.committed();
         self.applied = committed;
         let since = committed.get().saturating_sub(self.checkpoints.last.get());
-        if std::mem::take(&mut self.checkpoints.is_due) || since >= self.checkpoints.every {
-            self.checkpoints.last = committed;
+        let bytes = self.group.committed_bytes();
+        let is_long = since >= self.checkpoints.every
+            || bytes.saturating_sub(self.checkpoints.bytes) >= CHECKPOINT_BYTES;
+        if std::mem::take(&mut self.checkpoints.is_due) || is_long {
+            (self.checkpoints.last, self.checkpoints.bytes) = (committed, bytes);
             cx.count(Stat::Checkpointed);
             let ledger = self.ledger.clone().into_snapshot();
             let (upto, head) = self.group.snapshot();

@@ -1,6 +1,7 @@
 //! What goes over the wire: frames, codec, messages.
 
 pub mod codec;
+pub mod encoded;
 pub mod frame;
 mod message;
 pub mod v1_0;

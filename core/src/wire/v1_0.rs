@@ -23,8 +23,11 @@ pub use verdict::VerdictKind;
 
 use crate::bounded::{BoundedMap, BoundedVec};
 use crate::consensus::Message as GroupMessage;
+use crate::consensus::{Body, ConsensusConfig, Member};
 use crate::gate::GateCommand;
-use crate::ids::{BootId, Fence, NodeId, PartId, PartIx, RunId, ShardIx, WorkflowIx};
+use crate::ids::{
+    BootId, DiskId, Fence, GroupId, NodeId, PartId, PartIx, RunId, ShardIx, Term, WorkflowIx,
+};
 use crate::input::Progress;
 use crate::limits;
 use crate::manager::ManagerCommand;
@@ -199,7 +202,23 @@ frozen! {
         same boot: BootId,
         same seq: u64,
         list verdicts: BoundedVec<Verdict, { limits::RUNS_PER_WORKER_MAX }>,
-    } later of {}
+    } later of { ttl: None, }
+
+    Gates of GroupMessage<GateCommand> {
+        same group: GroupId,
+        same from: Member,
+        same to: DiskId,
+        same term: Term,
+        same body: Body<GateCommand>,
+    } later of { silence: ConsensusConfig::SILENCE, }
+
+    Managers of GroupMessage<ManagerCommand> {
+        same group: GroupId,
+        same from: Member,
+        same to: DiskId,
+        same term: Term,
+        same body: Body<ManagerCommand>,
+    } later of { silence: ConsensusConfig::SILENCE, }
 
     Totals of stats::Totals {
         same iterations: u64,
@@ -425,8 +444,8 @@ messages! {
     Report(Report),
     Final(Final),
     Probe(wire::Probe),
-    Gates(GroupMessage<GateCommand>),
-    Managers(GroupMessage<ManagerCommand>),
+    Gates(Gates),
+    Managers(Managers),
     NotLeader(wire::NotLeader),
     Claim(wire::Claim),
     NotOwner(wire::NotOwner),

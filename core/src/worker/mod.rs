@@ -7,7 +7,8 @@
 //! A worker is in no quorum and has no journal: a restarted one is a new boot that holds nothing,
 //! whatever the one before held. It decides nothing about load; it hands on what it was granted,
 //! counted from the send of the heartbeat that was answered. Draining, it takes no new run and goes
-//! on with those it has; it is drained when none is left and every last word was acknowledged.
+//! on with those it has; it is drained when none is left and every last word was acknowledged. When
+//! its time is nearly up it ends them, so that what they measured is committed before it goes.
 //!
 //! A worker whose machine is at its limits takes no new run, and ends the newest when memory is
 //! about to run out (`guard`).
@@ -30,6 +31,7 @@ mod sync;
 mod tests;
 
 use std::convert::Infallible;
+use std::time::Duration;
 
 pub use guard::Level;
 pub use models::{RunView, may_go};
@@ -42,12 +44,17 @@ use crate::journal::{RecoverError, Recovered};
 use crate::machine::{Cx, Events, Machine, Role, Wake};
 use crate::membership::{self, MemberRole, Membership};
 use crate::stat::Stat;
+use crate::time::Instant;
 use backpressure::Backpressure;
 use execution::Execution;
 use guard::Guard;
 use registry::{Beat, Registry};
 use supply::Supply;
 use sync::RunReporter;
+
+/// A worker that is asked to leave takes no run from then on, and asks so much later to be relieved
+/// of its own: by then peers that were stopped with it have said that they take none.
+const NOTICE: Duration = Duration::from_millis(300);
 
 /// A worker.
 #[derive(Debug)]
@@ -59,6 +66,8 @@ pub struct Worker {
     guard: Guard,
     supply: Supply,
     membership: Membership,
+    /// Until when it keeps to itself that it leaves.
+    notice: Option<Instant>,
 }
 
 impl Worker {
@@ -132,17 +141,21 @@ impl Worker {
     }
 
     fn beat(&mut self, cx: &mut Cx<'_>) {
+        if self.notice.take_if(|until| *until <= cx.now() || self.execution.is_idle()).is_some() {
+            self.registry.hasten();
+        }
         if !self.registry.is_due(cx.now()) {
             return;
         }
         self.supply.on_beat(cx, |run| self.execution.is_live(run));
-        let takes = !self.execution.is_throttled() && !self.execution.runs.is_full();
+        let is_full = self.execution.is_throttled() || self.execution.runs.is_full();
+        let takes = !is_full && self.notice.is_none();
         let beat = Beat {
             cores: self.execution.cores.count(),
             free: if takes { self.cores_idle() } else { 0 },
             size: self.execution.cores.size(),
             room: takes.then(|| self.room()),
-            draining: self.execution.is_draining(),
+            draining: self.execution.is_draining() && self.notice.is_none(),
             runs: self.execution.beats(cx.now()),
         };
         self.registry.beat(cx, beat);
@@ -166,7 +179,15 @@ impl Machine for Worker {
             }
             Input::Received { from, msg } => self.on_message(cx, from, *msg),
             Input::Engine(event) => self.on_engine(cx, *event),
-            Input::Drain => self.execute(cx, execution::Input::Drain),
+            Input::Drain if self.execution.is_draining() => {}
+            Input::Drain => {
+                self.notice = Some(cx.now().after(NOTICE));
+                self.execute(cx, execution::Input::Drain);
+            }
+            Input::Quit => {
+                self.execute(cx, execution::Input::Drain);
+                self.execute(cx, execution::Input::EndAll);
+            }
             Input::Sampled(sample) => self.guard(cx, guard::Input::Sampled(sample)),
             Input::Unknown { .. } => cx.count(Stat::MessageUnknown),
             Input::Durable(_) | Input::Called { .. } => cx.count(Stat::InputForeign),
@@ -188,7 +209,8 @@ impl Machine for Worker {
         let results = Wake::earliest(results, self.membership.next_wake());
         let results = Wake::earliest(results, self.supply.files.next_wake());
         let runs = Wake::earliest(self.execution.next_wake(), self.guard.next_wake());
-        Wake::earliest(runs, results)
+        let notice = self.notice.map(|at| Wake { at, why: "say that it leaves" });
+        Wake::earliest(Wake::earliest(runs, notice), results)
     }
 
     fn check(&self) -> Result<(), Violation> {
@@ -220,6 +242,7 @@ impl Role for Worker {
             backpressure: Backpressure::default(),
             guard: Guard::default(),
             supply: Supply::new(&config),
+            notice: None,
         })
     }
 

@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::bounded::BoundedVec;
-use crate::config::WorkerConfig;
+use crate::config::{LeaseConfig, WorkerConfig};
 use crate::ids::{BootId, NodeId};
 use crate::invariant::{Inv, Violation};
 use crate::lease::{FOLLOWERS_HEAR_EVERY, IDLE_ANSWERED_EVERY};
@@ -47,7 +47,7 @@ pub(super) struct Registry {
     answered: Instant,
     /// Heartbeats to the leader alone since one to every manager.
     alone: u32,
-    interval: Duration,
+    lease: LeaseConfig,
     seq: u64,
     /// When the newest heartbeats were sent; the last is that of `seq`.
     sent: VecDeque<Instant>,
@@ -64,7 +64,7 @@ impl Registry {
             leader: None,
             answered: Instant::ZERO,
             alone: 0,
-            interval: config.lease.heartbeat_interval(),
+            lease: config.lease,
             seq: 0,
             sent: VecDeque::new(),
             next_beat: Instant::ZERO,
@@ -106,7 +106,7 @@ impl Registry {
         let leader = self.leader.filter(|_| !self.must_tell_all(cx.now(), beat.runs.is_empty()));
         self.alone = if leader.is_some() { self.alone.saturating_add(1) } else { 0 };
         self.hurry = false;
-        self.next_beat = cx.now().after(self.interval);
+        self.next_beat = cx.now().after(self.lease.heartbeat_interval());
         let Beat { cores, free, size, room, draining, runs } = beat;
         let (boot, seq) = (self.boot, self.seq);
         let heartbeat = Heartbeat { boot, seq, cores, free, draining, runs, size, room };
@@ -124,9 +124,21 @@ impl Registry {
         self.answered = self.answered.max(sent);
     }
 
+    /// A manager reckons with this time to live. Heartbeats keep up with the shortest that any has
+    /// named: who leads changes faster than a slower pace would be safe.
+    pub(super) fn on_ttl(&mut self, now: Instant, manager: NodeId, theirs: Duration) {
+        let lease = LeaseConfig { ttl: theirs.max(LeaseConfig::TTL_MIN), ..self.lease };
+        if lease.ttl < self.lease.ttl {
+            let ours = std::mem::replace(&mut self.lease, lease).ttl;
+            tracing::warn!(%manager, ?theirs, ?ours, "lease.ttl differs; the shorter counts");
+            self.next_beat = self.next_beat.min(now.after(lease.heartbeat_interval()));
+        }
+    }
+
     fn must_tell_all(&self, now: Instant, is_idle: bool) -> bool {
         let answered_every = if is_idle { IDLE_ANSWERED_EVERY } else { 1 };
-        let patience = self.interval.saturating_mul(answered_every) + self.interval / 2;
+        let interval = self.lease.heartbeat_interval();
+        let patience = interval.saturating_mul(answered_every) + interval / 2;
         let is_silent = now >= self.answered.after(patience);
         self.hurry || is_silent || self.alone >= FOLLOWERS_HEAR_EVERY - 1
     }

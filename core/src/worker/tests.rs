@@ -121,7 +121,7 @@ fn issue(ceiling: u64, plan_ms: i64) -> VerdictKind {
 
 fn confirm(boot: BootId, seq: u64, run: RunId, kind: VerdictKind) -> Confirm {
     let verdicts = BoundedVec::try_from(vec![Verdict { run, kind }]).unwrap();
-    Confirm { boot, seq, verdicts }
+    Confirm { boot, seq, verdicts, ttl: None }
 }
 
 fn send(msg: impl Into<Message>) -> Effect {
@@ -707,12 +707,10 @@ fn a_starved_run_asks_once_per_ceiling() {
 fn draining_takes_nothing_new_and_leaves_when_all_is_acknowledged() {
     let (id, late) = (run(0, 5), run(1, 6));
     let mut rig = Rig::running(id);
-    let draining = |seq, free, runs: &[RunBeat]| {
-        send(Heartbeat { draining: true, ..heartbeat(seq, free, runs, 1) })
-    };
+    let full = |seq, runs: &[RunBeat]| send(Heartbeat { room: None, ..heartbeat(seq, 0, runs, 1) });
     assert!(!rig.0.role().is_drained());
     let running = confirmed(id, RunState::Running, 10);
-    assert_eq!(rig.step(20, Input::Drain), [draining(5, 0, &[running])]);
+    assert_eq!(rig.step(20, Input::Drain), [full(5, &[running])]);
     assert_eq!(rig.step(21, Input::Drain), NOTHING);
     assert_eq!(rig.confirm(22, 5, id, issue(200, 10)), [permit(id, 3020, 200, 10)]);
     rig.ended(30, id, true);
@@ -720,9 +718,57 @@ fn draining_takes_nothing_new_and_leaves_when_all_is_acknowledged() {
     let ended =
         RunBeat { progress: progress(5, 0), ceiling: 200, ..confirmed(id, RunState::Ended, 20) };
     let refused = listed(late, RunState::Refused);
-    assert_eq!(rig.prepare(31, late), [draining(7, 1, &[ended, refused])]);
-    assert_eq!(rig.confirm(32, 7, id, VerdictKind::Forget), [draining(8, 1, &[refused])]);
+    assert_eq!(rig.prepare(31, late), [full(7, &[ended, refused])]);
+    assert_eq!(
+        rig.confirm(32, 7, id, VerdictKind::Forget),
+        [send(Heartbeat { draining: true, ..heartbeat(8, 1, &[refused], 1) })]
+    );
     assert!(rig.0.role().is_drained());
+}
+
+#[test]
+fn a_worker_whose_time_is_nearly_up_ends_its_runs_and_waits_for_their_acknowledgement() {
+    let id = run(0, 5);
+    let mut rig = Rig::running(id);
+    assert!(rig.step(20, Input::Quit).contains(&Effect::Stop { run: id }));
+    rig.ended(30, id, false);
+    assert!(!rig.0.role().is_drained());
+    rig.confirm(32, 5, id, VerdictKind::Forget);
+    assert!(rig.0.role().is_drained());
+}
+
+#[test]
+fn a_run_that_its_ceiling_holds_up_for_long_says_so() {
+    for (until, spans) in [(900, 0), (2_000, 1)] {
+        let id = run(0, 5);
+        let mut rig = Rig::running(id);
+        let starved = Progress { starved: true, ..progress(5, 0) };
+        rig.engine(100, EngineEvent::Progressed { run: id, progress: starved });
+        rig.confirm(until, 5, id, issue(900, until as i64));
+        assert_eq!(dropped_in_parks(rig.ended(2_100, id, true)).len(), spans);
+    }
+}
+
+#[test]
+fn arrivals_that_its_ceiling_made_a_run_drop_are_declared_however_short_that_was() {
+    let id = run(0, 5);
+    let mut rig = Rig::running(id);
+    for (ms, dropped) in [(100, 0), (400, 3)] {
+        let progress = Progress { starved: true, ..progress(5, dropped) };
+        rig.engine(ms, EngineEvent::Progressed { run: id, progress });
+    }
+    rig.confirm(450, 5, id, issue(900, 450));
+    rig.engine(500, EngineEvent::Progressed { run: id, progress: progress(6, 4) });
+    assert_eq!(dropped_in_parks(rig.ended(600, id, true)), [4]);
+}
+
+fn dropped_in_parks(effects: Vec<Effect>) -> Vec<u64> {
+    let said = effects.into_iter().find_map(|effect| {
+        let Effect::Send { msg, .. } = effect else { return None };
+        let Message::Final(end) = *msg else { return None };
+        Some(end.parked.iter().map(|span| span.dropped).collect())
+    });
+    said.expect("a last word")
 }
 
 #[test]

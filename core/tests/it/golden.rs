@@ -241,7 +241,7 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("part-report-ended", part_report(PartPhase::Ended(Box::new(result()))).into()),
         ("capacity", capacity().into()),
         ("prepare", Prepare { boot, run, slice: slice() }.into()),
-        ("confirm", Confirm { boot, seq: 5, verdicts }.into()),
+        ("confirm", Confirm { boot, seq: 5, verdicts, ttl: None }.into()),
         ("heartbeat", heartbeat.into()),
         ("report", report.into()),
         ("final", end.into()),
@@ -351,9 +351,20 @@ fn grouped() -> Vec<(&'static str, Message)> {
     let (group, from, to, term) = (GroupId::new(7), member(), DiskId::new(8), Term::new(2));
     let message = |(name, body)| {
         bodied(&body);
-        (name, consensus::Message { group, from, to, term, body }.into())
+        (
+            name,
+            consensus::Message { group, from, to, term, silence: Duration::from_millis(400), body }
+                .into(),
+        )
     };
-    let gates = consensus::Message { group, from, to, term, body: Body::TransferNow };
+    let gates = consensus::Message {
+        group,
+        from,
+        to,
+        term,
+        silence: Duration::from_millis(400),
+        body: Body::TransferNow,
+    };
     bodies.into_iter().map(message).chain([("gates", Message::Gates(gates))]).collect()
 }
 
@@ -517,6 +528,7 @@ fn records() -> Vec<Record> {
         Record::Formed { group: GroupId::new(7), membership: Membership::of_one(member()) },
         Record::Joining { replaces: Some(DiskId::new(6)) },
         Record::Booted,
+        Record::Silence(Duration::from_secs(2)),
         Record::HardState { term: Term::new(2), vote: Some(DiskId::new(5)) },
         Record::Manager(entry(1)),
         Record::Gate(entry(2)),
@@ -533,6 +545,7 @@ fn records_have_their_golden_bytes() {
         "000701040500",
         "010106",
         "02",
+        "080200",
         "03020105",
         "0502010105010400",
         "0402020105010400",

@@ -12,3 +12,4 @@ mod parts;
 mod rig;
 mod scaling;
 mod scheduling;
+mod wear;

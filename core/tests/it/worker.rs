@@ -160,7 +160,8 @@ struct Life {
     granted: BTreeMap<RunId, (Instant, u64)>,
     endings: BTreeMap<RunId, (RunEnd, Progress)>,
     finals: BTreeMap<RunId, Final>,
-    draining: bool,
+    /// When it was first asked to leave.
+    drained: Option<Instant>,
 }
 
 type Judged = Result<(), TestCaseError>;
@@ -182,7 +183,7 @@ impl Life {
             granted: BTreeMap::new(),
             endings: BTreeMap::new(),
             finals: BTreeMap::new(),
-            draining: false,
+            drained: None,
         }
     }
 
@@ -214,7 +215,7 @@ impl Life {
                 self.step(Input::Wake, None)
             }
             Action::Drain => {
-                self.draining = true;
+                self.drained.get_or_insert(self.now.after(Duration::from_nanos(1)));
                 self.step(Input::Drain, None)
             }
             Action::Prepare { pick, own_boot } => {
@@ -270,7 +271,7 @@ impl Life {
     fn prepare(&mut self, run: RunId, own_boot: bool) -> Judged {
         let boot = if own_boot { BOOT } else { BootId::new(6) };
         let above = self.highest.get(&run.shard).is_none_or(|highest| *highest < run.fence);
-        let may_start = own_boot && above && !self.draining;
+        let may_start = own_boot && above && self.drained.is_none();
         if own_boot && above {
             self.obey(run);
         }
@@ -410,10 +411,12 @@ impl Life {
             Message::Heartbeat(beat) => {
                 self.beats.push(self.now);
                 prop_assert_eq!(beat.seq, u64::try_from(self.beats.len()).unwrap());
-                prop_assert_eq!(
-                    (beat.boot, beat.cores, beat.draining),
-                    (BOOT, CORES, self.draining)
-                );
+                prop_assert_eq!((beat.boot, beat.cores), (BOOT, CORES));
+                match self.drained.map(|at| self.now.since(at) >= Duration::from_millis(300)) {
+                    None => prop_assert!(!beat.draining),
+                    Some(false) => prop_assert!(beat.draining || beat.room.is_none()),
+                    Some(true) => prop_assert!(beat.draining),
+                }
                 let listed: Vec<_> = beat.runs.iter().map(|beat| (beat.run, beat.state)).collect();
                 let held: Vec<_> =
                     self.node.role().runs().map(|view| (view.run, view.state)).collect();
@@ -489,7 +492,7 @@ impl Life {
 
 fn confirm(boot: BootId, seq: u64, run: RunId, kind: VerdictKind) -> Message {
     let verdicts = BoundedVec::try_from(vec![Verdict { run, kind }]).unwrap();
-    Confirm { boot, seq, verdicts }.into()
+    Confirm { boot, seq, verdicts, ttl: None }.into()
 }
 
 fn live(actions: Vec<Action>) -> Result<Counters, TestCaseError> {

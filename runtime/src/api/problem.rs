@@ -87,6 +87,11 @@ impl Problem {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", "The request is malformed", detail)
     }
 
+    fn stalled() -> Self {
+        let detail = "the disk of this gate is full or hangs";
+        Self::unavailable("disk-stalled", "The gate cannot write", detail)
+    }
+
     fn unavailable(kind: &str, title: &str, detail: &str) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, kind, title, detail).retry()
     }
@@ -233,6 +238,7 @@ impl From<Refusal> for Problem {
                 let detail = "the gate takes no new jobs";
                 Self::unavailable("draining", "The gate is draining", detail)
             }
+            Refusal::DiskStalled => Self::stalled(),
             Refusal::OutcomeUnknown => {
                 let detail = "it may or may not have been done, retry with the same key";
                 Self::unavailable("outcome-unknown", "The outcome is unknown", detail)

@@ -185,6 +185,7 @@ async fn every_refusal_has_its_status_and_says_when_to_retry() {
         (Refusal::PlanInvalid("no workflows".to_owned()), 422, "plan-invalid"),
         (Refusal::NotReady, 503, "not-ready"),
         (Refusal::Draining, 503, "draining"),
+        (Refusal::DiskStalled, 503, "disk-stalled"),
         (Refusal::OutcomeUnknown, 503, "outcome-unknown"),
         (Refusal::Busy { retry_after: Duration::from_millis(1) }, 429, "busy"),
         (Refusal::Limited { retry_after: Duration::from_secs(1) }, 429, "rate-limited"),

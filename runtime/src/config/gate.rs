@@ -31,6 +31,9 @@ pub struct GateFile {
     /// Every gate of the cluster; this one may be among them.
     #[serde(default)]
     pub peers: Vec<GatePeerFile>,
+    /// Numbers of gates that are gone for good: whoever leads removes them from the group.
+    #[serde(default)]
+    pub retired: Vec<u64>,
     /// The datacenters jobs may run in, in order of preference.
     pub datacenters: Vec<DatacenterFile>,
     /// How long after a plan's end its result is waited for.
@@ -178,7 +181,7 @@ impl NodeFile for GateFile {
             admission: self.admission.checked()?,
             health: self.health.checked()?,
             membership: self.membership.checked()?,
-            consensus: self.consensus.checked(peers)?,
+            consensus: self.consensus.checked(self.node, peers, &self.retired)?,
             ..GateConfig::new(NodeId::new(self.node), datacenters.collect::<Result<_, _>>()?)
         })
     }

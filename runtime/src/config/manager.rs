@@ -30,6 +30,9 @@ pub struct ManagerFile {
     /// Every manager of the datacenter; this one may be among them.
     #[serde(default)]
     pub peers: Vec<PeerFile>,
+    /// Numbers of managers that are gone for good: whoever leads removes them from the group.
+    #[serde(default)]
+    pub retired: Vec<u64>,
     /// How long a worker may go on without hearing from its manager.
     #[serde(default)]
     pub lease: LeaseFile,
@@ -86,7 +89,7 @@ impl NodeFile for ManagerFile {
         at_least("reports_per_second", u64::from(self.reports_per_second), 1, "at least 1")?;
         Ok(ManagerConfig {
             lease: self.lease.checked()?,
-            consensus: self.consensus.checked(peers)?,
+            consensus: self.consensus.checked(self.node, peers, &self.retired)?,
             start_delay: Duration::from_millis(self.start_delay_ms),
             replace_wait: Duration::from_millis(self.replace_wait_ms),
             cores_wait: Duration::from_millis(self.cores_wait_ms),

@@ -40,7 +40,7 @@ pub struct LeaseFile {
     pub drift_ppm: u32,
 }
 
-/// A group's timers in a file; every member has the same.
+/// A group's timers in a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ConsensusFile {
@@ -99,9 +99,21 @@ impl LeaseFile {
 
 impl ConsensusFile {
     /// The checked timers of a group whose other members are `peers`.
-    pub(super) fn checked(self, peers: Vec<NodeId>) -> Result<ConsensusConfig, ConfigError> {
+    pub(super) fn checked(
+        self,
+        me: u64,
+        peers: Vec<NodeId>,
+        retired: &[u64],
+    ) -> Result<ConsensusConfig, ConfigError> {
+        let retired: Vec<_> = retired.iter().copied().map(NodeId::new).collect();
+        if let Some(node) = retired.iter().find(|node| node.get() == me || peers.contains(node)) {
+            let (value, range) =
+                (format!("node {}", node.get()), "other nodes that `peers` does not list");
+            return Err(ConfigError { field: "retired", value, range });
+        }
         let config = ConsensusConfig {
             peers,
+            retired,
             heartbeat: Duration::from_millis(self.heartbeat_ms),
             silence: Duration::from_millis(self.silence_ms),
             election_min: Duration::from_millis(self.election_min_ms),

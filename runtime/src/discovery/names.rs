@@ -117,7 +117,7 @@ impl Names {
     /// When it has no addresses, or none are known and no server answers.
     pub async fn resolve(&self, target: &Target, fresh: bool) -> Result<Vec<Endpoint>, NameError> {
         if let Target::Address(address) = target {
-            return Ok(vec![Endpoint { tier: 0, address: address.to_string() }]);
+            return Ok(vec![Endpoint { tier: 0, weight: 0, address: address.to_string() }]);
         }
         let now = Instant::now();
         let known = self.lock().get(target).cloned();
@@ -164,12 +164,17 @@ impl Names {
     async fn look_up(&self, target: &Target) -> Result<(Vec<Endpoint>, Duration), NetError> {
         let resolver = self.resolver.as_ref().map_err(|error| NetError::from(error.clone()))?;
         match target {
-            Target::Address(address) => {
-                Ok((vec![Endpoint { tier: 0, address: address.to_string() }], POSITIVE_MAX))
-            }
+            Target::Address(address) => Ok((
+                vec![Endpoint { tier: 0, weight: 0, address: address.to_string() }],
+                POSITIVE_MAX,
+            )),
             Target::Name { host, port } => {
                 let (addresses, ttl) = addresses(resolver, host).await?;
-                let of = |ip| Endpoint { tier: 0, address: SocketAddr::new(ip, *port).to_string() };
+                let of = |ip| Endpoint {
+                    tier: 0,
+                    weight: 0,
+                    address: SocketAddr::new(ip, *port).to_string(),
+                };
                 Ok((addresses.into_iter().map(of).collect(), ttl))
             }
             Target::Service(service) => {
@@ -186,6 +191,7 @@ impl Names {
                     ttl = ttl.min(host_ttl);
                     let of = |ip| Endpoint {
                         tier: srv.priority,
+                        weight: srv.weight,
                         address: SocketAddr::new(ip, srv.port).to_string(),
                     };
                     candidates.extend(addresses.into_iter().map(of));

@@ -4,12 +4,11 @@
 //! never before. Every effect of a step is taken before the next step; an effect whose `after` is
 //! not durable is held. Appends go to the journal's own thread, which writes and syncs whatever has
 //! gathered (group commit) and answers with the newest durable record; that comes back as
-//! `Input::Durable`. One timer serves the node. A storage error or a halt ends the node: it
-//! never continues on a guess.
+//! `Input::Durable`. One timer serves the node. A disk without room is waited for; any other
+//! storage error, or a halt, ends the node: it never continues on a guess.
 //!
 //! Does not do: decide anything.
 
-mod hold;
 mod observer;
 pub(crate) mod sampler;
 mod world;
@@ -17,7 +16,9 @@ mod world;
 use std::time::Duration;
 
 use hyperscale_core::effect::Effect;
-use hyperscale_core::ids::Lsn;
+use hyperscale_core::hold::Hold;
+use hyperscale_core::time::Instant;
+
 use hyperscale_core::input::Input;
 use hyperscale_core::invariant::Violation;
 use hyperscale_core::machine::Role;
@@ -28,9 +29,12 @@ use crate::clock;
 use crate::events::EventLog;
 use crate::record::Recorder;
 use crate::store::{Journal, StoreError};
-use hold::Hold;
+
 use observer::Observer;
 pub use world::{EngineOrder, World};
+
+/// A deadline that has passed waits so long for inputs that are queued.
+const OVERDUE_MAX: Duration = Duration::from_millis(10);
 
 /// Why a node ended.
 #[derive(Debug)]
@@ -58,6 +62,8 @@ pub struct Driver<R, W> {
     journal: Journal,
     inbox: mpsc::Receiver<Input>,
     hold: Hold,
+    /// Since when inputs go before a deadline that has passed.
+    overdue: Option<Instant>,
     recorder: Option<Recorder>,
     observer: Option<Observer>,
 }
@@ -66,7 +72,7 @@ impl<R: Role, W: World> Driver<R, W> {
     /// Assembles a driver; `journal` must be the one the node was recovered from.
     pub fn new(node: Node<R>, world: W, journal: Journal, inbox: mpsc::Receiver<Input>) -> Self {
         let hold = Hold::new(node.appended());
-        Self { node, world, journal, inbox, hold, recorder: None, observer: None }
+        Self { node, world, journal, inbox, hold, overdue: None, recorder: None, observer: None }
     }
 
     /// Records every `(now, input)`, so that the node's life can be replayed.
@@ -93,7 +99,7 @@ impl<R: Role, W: World> Driver<R, W> {
         loop {
             draining |= matches!(input, Input::Drain);
             self.step(input)?;
-            if draining && drained(self.node.role()) && self.hold.is_empty() {
+            if draining && drained(self.node.role()) && self.hold.count() == 0 {
                 return Ok(End::Drained);
             }
             input = match self.next_input().await? {
@@ -104,9 +110,15 @@ impl<R: Role, W: World> Driver<R, W> {
     }
 
     async fn next_input(&mut self) -> Result<Option<Input>, DriverError> {
-        let wait = self.node.next_wake().map(|wake| wake.at.since(clock::now()));
+        let now = clock::now();
+        let wait = self.node.next_wake().map(|wake| wake.at.since(now));
+        let overdue = self.overdue.take().unwrap_or(now);
         if wait == Some(Duration::ZERO) {
-            return Ok(Some(self.ready_input()?.unwrap_or(Input::Wake)));
+            // The tasks that carry this node's messages may share its thread.
+            tokio::task::consume_budget().await;
+            let queued = if now.since(overdue) < OVERDUE_MAX { self.ready_input()? } else { None };
+            self.overdue = queued.is_some().then_some(overdue);
+            return Ok(Some(queued.unwrap_or(Input::Wake)));
         }
         let timer = async {
             match wait {
@@ -152,7 +164,7 @@ impl<R: Role, W: World> Driver<R, W> {
             match effect {
                 Effect::Append { lsn, record } => self.journal.append(lsn, &record)?,
                 Effect::Checkpoint { upto, snapshot } => {
-                    self.journal.checkpoint(upto, &snapshot)?;
+                    self.journal.checkpoint(upto, snapshot)?;
                 }
                 Effect::Halt { violation } => return Err(DriverError::Halted(*violation)),
                 Effect::File(order) => self.world.file(*order),
@@ -191,18 +203,5 @@ fn perform<W: World>(world: &mut W, effect: Effect) {
     }
 }
 
-/// The record an effect waits for; 0 for none.
-fn after(effect: &Effect) -> Lsn {
-    match effect {
-        Effect::Send { after, .. }
-        | Effect::Reply { after, .. }
-        | Effect::Publish { after, .. }
-        | Effect::Start { after, .. }
-        | Effect::Permit { after, .. } => *after,
-        Effect::Append { .. }
-        | Effect::Checkpoint { .. }
-        | Effect::Stop { .. }
-        | Effect::File(_)
-        | Effect::Halt { .. } => Lsn::new(0),
-    }
-}
+#[cfg(test)]
+mod tests;

@@ -86,7 +86,7 @@ impl Rig {
         let listed = |beat: &Heartbeat| beat.draining && beat.runs.iter().any(|at| at.run == run);
         let seq = self.beat(listed).await.seq;
         let verdicts = BoundedVec::try_from(vec![Verdict { run, kind }]).expect("one");
-        self.hear(Confirm { boot: self.boot, seq, verdicts }).await;
+        self.hear(Confirm { boot: self.boot, seq, verdicts, ttl: None }).await;
     }
 
     /// Stops the worker as the first SIGTERM does.
@@ -173,7 +173,7 @@ async fn a_shutdown_goes_stage_by_stage_and_the_event_log_is_the_last_to_close()
 #[tokio::test]
 async fn a_worker_that_cannot_drain_leaves_when_patience_ends() {
     let (mut rig, run) = Rig::with_a_run().await;
-    let stopped = rig.stopped(Duration::from_millis(50));
+    let stopped = rig.stopped(Duration::from_secs(1));
     let holds = |beat: &Heartbeat| beat.draining && beat.runs.iter().any(|at| at.run == run);
     within(rig.beat(holds)).await;
     within(stopped).await.expect("joined").expect("ended all the same");

@@ -116,7 +116,7 @@ fn separator(text: &str) -> u8 {
 }
 
 /// The rows of a larger file are stored.
-const INLINE_BYTES_MAX: usize = limits::PLAN_BYTES_MAX / 2;
+const INLINE_BYTES_MAX: usize = 64 << 10;
 
 /// Its rows are those that a worker will find.
 fn store(data: &mut RawData, bytes: Vec<u8>) -> Attached {

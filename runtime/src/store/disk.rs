@@ -111,6 +111,7 @@ impl Disk {
             tracing::info!(file = name, offset, "a torn tail is cut off");
             cut(dir, &name, offset)?;
         }
+        settle(dir, header.sequence.saturating_sub(1))?;
         Ok(Self { id: disk, recovered, journal: Journal::open(dir, header, lock)? })
     }
 
@@ -252,6 +253,29 @@ fn cut(dir: &Path, name: &str, len: u64) -> Result<(), StoreError> {
     file.set_len(len).and_then(|()| file.sync_all()).map_err(StoreError::io(&path))
 }
 
+/// Makes what was read durable, and removes files that were never finished. Records of the last
+/// segment may be in the page cache alone, and after a failed sync in pages that count as clean:
+/// only writing them again brings them to the disk.
+fn settle(dir: &Path, last: u64) -> Result<(), StoreError> {
+    for entry in fs::read_dir(dir).map_err(StoreError::io(dir))? {
+        let path = entry.map_err(StoreError::io(dir))?.path();
+        if path.extension().is_some_and(|found| found == "part") {
+            fs::remove_file(&path).map_err(StoreError::io(&path))?;
+        }
+    }
+    let path = dir.join(segment::file_name(last));
+    let rewritten = fs::read(&path).and_then(|bytes| {
+        let mut file = OpenOptions::new().write(true).open(&path)?;
+        file.write_all(&bytes).and_then(|()| file.sync_all())
+    });
+    match rewritten {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(StoreError::Io { path, error })
+        }
+        Ok(()) | Err(_) => sync_dir(dir),
+    }
+}
+
 /// Writes a file so that it is there whole or not at all.
 pub(super) fn write_whole(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), StoreError> {
     let path: PathBuf = dir.join(name);
@@ -259,6 +283,9 @@ pub(super) fn write_whole(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), St
     let written = File::create(&part)
         .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
         .and_then(|()| fs::rename(&part, &path));
+    if written.is_err() {
+        let _ = fs::remove_file(&part);
+    }
     written.map_err(StoreError::io(&path))?;
     sync_dir(dir)
 }

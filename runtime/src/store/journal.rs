@@ -1,67 +1,79 @@
 //! The journal's thread: writes and syncs whatever has gathered, and says how far it is durable
 //! (group commit).
+//!
+//! Without room it keeps what has gathered and tries again. That is bounded by the node, which
+//! takes no work while its disk is stalled.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{Read, Write};
-use std::path::{Path, PathBuf};
+use std::fs::File;
+use std::path::Path;
 use std::sync::mpsc as std_mpsc;
-use std::thread::JoinHandle;
+use std::time::Duration;
 
 use hyperscale_core::ids::Lsn;
-use hyperscale_core::journal::segment::{self, Header};
-use hyperscale_core::journal::{Record, Snapshot, snapshot};
+use hyperscale_core::journal::segment::Header;
+use hyperscale_core::journal::{Record, Snapshot};
 use hyperscale_core::limits;
 use hyperscale_core::wire::codec;
 use tokio::sync::mpsc;
 
 use super::StoreError;
-use super::disk::{sync_dir, write_whole};
+use super::segments::Segments;
+use super::shortage::Shortage;
+use super::snapshots::{Checkpoint, Snapshots};
 
-/// A segment that has grown beyond this is followed by a new one, bytes.
-const SEGMENT_BYTES: u64 = 16 << 20;
-/// Snapshots kept: one more than needed, should the newest be damaged.
-const SNAPSHOTS_KEPT: usize = 2;
+/// A disk that hangs keeps a process that ends for so long.
+const CLOSE_WITHIN: Duration = Duration::from_secs(20);
 
 enum Order {
     Append(Lsn, Vec<u8>),
-    Checkpoint(Lsn, Vec<u8>),
+    Checkpoint(Lsn, Box<Snapshot>),
 }
+
+type Told = mpsc::UnboundedSender<Result<Lsn, StoreError>>;
 
 /// The end of a node's journal. Dropping it writes and syncs what was appended.
 #[derive(Debug)]
 pub struct Journal {
     orders: Option<std_mpsc::Sender<Order>>,
     durable: mpsc::UnboundedReceiver<Result<Lsn, StoreError>>,
-    thread: Option<JoinHandle<()>>,
-    _silence: Option<mpsc::UnboundedSender<Result<Lsn, StoreError>>>,
+    /// Says that everything is written and the lock is given back.
+    ended: Option<std_mpsc::Receiver<()>>,
+    _silence: Option<Told>,
 }
 
 impl Journal {
     /// The journal of a node that writes none (a worker): an append is an error.
     pub fn none() -> Self {
         let (silence, durable) = mpsc::unbounded_channel();
-        Self { orders: None, durable, thread: None, _silence: Some(silence) }
+        Self { orders: None, durable, ended: None, _silence: Some(silence) }
     }
 
     /// Opens a new segment; `lock` is held as long as the journal lives.
     pub(super) fn open(dir: &Path, header: Header, lock: File) -> Result<Self, StoreError> {
         let (orders, queue) = std_mpsc::channel();
         let (told, durable) = mpsc::unbounded_channel();
-        let mut writer = Writer {
-            dir: dir.to_owned(),
-            file: create(dir, &header)?,
-            header,
-            written: 0,
-            durable: Lsn::new(header.first_lsn.saturating_sub(1)),
-        };
-        let thread = std::thread::Builder::new()
-            .name("journal".to_owned())
-            .spawn(move || {
-                writer.run(&queue, &told);
-                drop(lock);
-            })
-            .map_err(StoreError::io(dir))?;
-        Ok(Self { orders: Some(orders), durable, thread: Some(thread), _silence: None })
+        let (end, ended) = std_mpsc::channel();
+        let (checkpoints, due) = std_mpsc::sync_channel(1);
+        let snapshots = Snapshots { dir: dir.to_owned(), identity: header.identity };
+        let named = |name: &str| std::thread::Builder::new().name(name.to_owned());
+        let failed = told.clone();
+        let snapshots = named("snapshots").spawn(move || {
+            if let Err(error) = snapshots.run(&due) {
+                let _ = failed.send(Err(error));
+            }
+        });
+        let snapshots = snapshots.map_err(StoreError::io(dir))?;
+        let segments = Segments::new(dir.to_owned(), header);
+        let journal = named("journal").spawn(move || {
+            if let Err(error) = write(segments, &queue, checkpoints, &told) {
+                let _ = told.send(Err(error));
+            }
+            let _ = snapshots.join();
+            drop(lock);
+            let _ = end.send(());
+        });
+        journal.map_err(StoreError::io(dir))?;
+        Ok(Self { orders: Some(orders), durable, ended: Some(ended), _silence: None })
     }
 
     /// Queues a record.
@@ -76,10 +88,9 @@ impl Journal {
     /// Queues a snapshot of everything up to and including `upto`.
     ///
     /// # Errors
-    /// As for [`Journal::append`].
-    pub fn checkpoint(&mut self, upto: Lsn, snapshot: &Snapshot) -> Result<(), StoreError> {
-        let bytes = codec::encode(snapshot, limits::SNAPSHOT_MAX)?;
-        self.order(Order::Checkpoint(upto, bytes))
+    /// When the journal has failed; nothing was queued.
+    pub fn checkpoint(&mut self, upto: Lsn, snapshot: Box<Snapshot>) -> Result<(), StoreError> {
+        self.order(Order::Checkpoint(upto, snapshot))
     }
 
     /// Waits until more is durable; gives the newest durable record.
@@ -107,14 +118,19 @@ impl Journal {
     /// # Errors
     /// What ended the journal: some of it may not be.
     pub fn close(mut self) -> Result<(), StoreError> {
-        self.orders = None;
-        if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
+        if !self.end() {
             return Err(StoreError::Stopped);
         }
         while let Ok(told) = self.durable.try_recv() {
             told?;
         }
         Ok(())
+    }
+
+    /// Whether the threads have ended in good order.
+    fn end(&mut self) -> bool {
+        self.orders = None;
+        self.ended.take().is_none_or(|ended| ended.recv_timeout(CLOSE_WITHIN).is_ok())
     }
 
     fn order(&self, order: Order) -> Result<(), StoreError> {
@@ -124,145 +140,73 @@ impl Journal {
 
 impl Drop for Journal {
     fn drop(&mut self) {
-        self.orders = None;
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
-        }
+        self.end();
     }
 }
 
-struct Writer {
-    dir: PathBuf,
-    file: File,
-    header: Header,
-    written: u64,
-    durable: Lsn,
-}
-
-impl Writer {
-    fn run(
-        &mut self,
-        queue: &std_mpsc::Receiver<Order>,
-        told: &mpsc::UnboundedSender<Result<Lsn, StoreError>>,
-    ) {
-        while let Ok(first) = queue.recv() {
-            let batch: Vec<Order> = std::iter::once(first).chain(queue.try_iter()).collect();
-            let before = self.durable;
-            let done = self.commit(batch);
-            let failed = done.is_err();
-            match done {
-                Ok(()) if self.durable == before => {}
-                Ok(()) => drop(told.send(Ok(self.durable))),
-                Err(error) => drop(told.send(Err(error))),
-            }
-            if failed {
-                return;
-            }
+/// Carries out orders until there can be no more.
+fn write(
+    mut segments: Segments,
+    queue: &std_mpsc::Receiver<Order>,
+    checkpoints: std_mpsc::SyncSender<Checkpoint>,
+    told: &Told,
+) -> Result<(), StoreError> {
+    let mut shortage = Shortage::of("the journal");
+    let mut batch = Batch::default();
+    // The newest checkpoint, while the snapshots' thread has no place for it.
+    let mut waiting = None;
+    loop {
+        let written = segments.write(&batch.records);
+        if shortage.lasts(&written) && !batch.is_last {
+            std::thread::sleep(Shortage::RETRY);
+            batch.gather(queue);
+            continue;
         }
-    }
-
-    fn commit(&mut self, batch: Vec<Order>) -> Result<(), StoreError> {
-        let mut bytes = Vec::new();
-        let mut last = None;
-        let mut snapshots = Vec::new();
-        for order in batch {
-            match order {
-                Order::Append(lsn, payload) => {
-                    let durable = self.durable.get();
-                    segment::write_record(&self.header, lsn.get(), durable, &payload, &mut bytes)
-                        .map_err(|_| {
-                        StoreError::TooLarge(codec::CodecError::TooLarge {
-                            max: segment::RECORD_MAX,
-                        })
-                    })?;
-                    last = Some(lsn);
-                }
-                Order::Checkpoint(upto, payload) => snapshots.push((upto, payload)),
-            }
+        written?;
+        if !std::mem::take(&mut batch.records).is_empty() {
+            let _ = told.send(Ok(segments.durable()));
         }
-        if let Some(last) = last {
-            let path = self.dir.join(segment::file_name(self.header.sequence));
-            self.file
-                .write_all(&bytes)
-                .and_then(|()| self.file.sync_data())
-                .map_err(StoreError::io(path))?;
-            self.written += bytes.len() as u64;
-            self.durable = last;
+        if let Some((upto, snapshot)) = batch.checkpoint.take() {
+            segments.roll();
+            waiting = Some(Checkpoint { upto, snapshot, sequence: segments.sequence() });
         }
-        for (upto, payload) in snapshots {
-            self.snapshot(upto, &payload)?;
-        }
-        if self.written > SEGMENT_BYTES { self.roll() } else { Ok(()) }
-    }
-
-    fn snapshot(&mut self, upto: Lsn, payload: &[u8]) -> Result<(), StoreError> {
-        let mut bytes = Vec::new();
-        snapshot::write_snapshot(&self.header.identity, upto.get(), payload, &mut bytes);
-        write_whole(&self.dir, &snapshot::file_name(upto.get()), &bytes)?;
-        self.roll()?;
-        self.prune()
-    }
-
-    fn roll(&mut self) -> Result<(), StoreError> {
-        if self.header.first_lsn == self.durable.next().get() {
+        if batch.is_last {
+            waiting.map(|checkpoint| checkpoints.send(checkpoint));
             return Ok(());
         }
-        self.header.sequence += 1;
-        self.header.first_lsn = self.durable.next().get();
-        self.file = create(&self.dir, &self.header)?;
-        self.written = 0;
-        Ok(())
-    }
-
-    /// Removes snapshots beyond the kept ones, and segments that the oldest kept one covers whole.
-    fn prune(&self) -> Result<(), StoreError> {
-        let snapshots = self.names("snapshot")?;
-        let keep = snapshots.len().saturating_sub(SNAPSHOTS_KEPT);
-        let Some((oldest, _)) = snapshots.get(keep) else { return Ok(()) };
-        let segments = self.names("journal")?;
-        let mut gone: Vec<PathBuf> =
-            snapshots.iter().take(keep).map(|(_, path)| path.clone()).collect();
-        for pair in segments.windows(2) {
-            let [(_, path), (_, next)] = pair else { continue };
-            let mut header = [0; segment::HEADER_LEN];
-            File::open(next)
-                .and_then(|mut file| file.read_exact(&mut header))
-                .map_err(StoreError::io(next))?;
-            if segment::first_lsn(&header).is_some_and(|lsn| lsn <= oldest.saturating_add(1)) {
-                gone.push(path.clone());
-            }
+        if let Some(Err(std_mpsc::TrySendError::Full(back))) =
+            waiting.take().map(|checkpoint| checkpoints.try_send(checkpoint))
+        {
+            waiting = Some(back);
         }
-        for path in &gone {
-            fs::remove_file(path).map_err(StoreError::io(path))?;
-        }
-        if gone.is_empty() { Ok(()) } else { sync_dir(&self.dir) }
-    }
-
-    fn names(&self, extension: &str) -> Result<Vec<(u64, PathBuf)>, StoreError> {
-        let mut names = Vec::new();
-        for entry in fs::read_dir(&self.dir).map_err(StoreError::io(&self.dir))? {
-            let path = entry.map_err(StoreError::io(&self.dir))?.path();
-            let matches = path.extension().is_some_and(|found| found == extension);
-            let number = path.file_stem().and_then(|stem| stem.to_str()?.parse().ok());
-            if let (true, Some(number)) = (matches, number) {
-                names.push((number, path));
-            }
-        }
-        names.sort();
-        Ok(names)
+        queue.recv().into_iter().for_each(|order| batch.add(order));
+        batch.gather(queue);
     }
 }
 
-fn create(dir: &Path, header: &Header) -> Result<File, StoreError> {
-    let path = dir.join(segment::file_name(header.sequence));
-    let mut bytes = Vec::new();
-    segment::write_header(header, &mut bytes);
-    let mut file = OpenOptions::new()
-        .create_new(true)
-        .append(true)
-        .open(&path)
-        .map_err(StoreError::io(&path))?;
-    file.write_all(&bytes).and_then(|()| file.sync_all()).map_err(StoreError::io(&path))?;
-    sync_dir(dir)?;
-    Ok(file)
+/// What has gathered.
+#[derive(Default)]
+struct Batch {
+    records: Vec<(Lsn, Vec<u8>)>,
+    /// The newest.
+    checkpoint: Option<(Lsn, Box<Snapshot>)>,
+    is_last: bool,
+}
+
+impl Batch {
+    fn gather(&mut self, queue: &std_mpsc::Receiver<Order>) {
+        self.is_last = loop {
+            match queue.try_recv() {
+                Ok(order) => self.add(order),
+                Err(why) => break why == std_mpsc::TryRecvError::Disconnected,
+            }
+        };
+    }
+
+    fn add(&mut self, order: Order) {
+        match order {
+            Order::Append(lsn, payload) => self.records.push((lsn, payload)),
+            Order::Checkpoint(upto, snapshot) => self.checkpoint = Some((upto, snapshot)),
+        }
+    }
 }

@@ -3,9 +3,23 @@
 //! The byte format and recovery live in `hyperscale_core::journal`; this module does the files, and
 //! owes what that module's documentation lists. Damage is refused with file and offset, and nothing
 //! is written.
+//!
+//! | file | sync | what is true after it |
+//! |---|---|---|
+//! | identity | of `.part`, rename, of the folder | it has its name before a record |
+//! | segment | of the header, of the folder | what is written to it will be found |
+//! | | of its data | its records are durable: what rests on them may leave |
+//! | last segment, at a start | after a rewrite, and of the folder | what was read is on disk |
+//! | snapshot | of `.part`, rename, of the folder | segments that the one before covers may go |
+//!
+//! A sync that failed is never tried again by itself, since the kernel may have marked the pages
+//! clean: what it was for is written anew first.
 
 mod disk;
 mod journal;
+mod segments;
+mod shortage;
+mod snapshots;
 
 pub use disk::{Disk, Expect, Owner};
 pub use journal::Journal;

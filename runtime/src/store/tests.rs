@@ -110,7 +110,7 @@ async fn a_checkpoint_replaces_what_it_covers() {
         disk.journal.append(Lsn::new(n), &record(n)).unwrap();
         while disk.journal.durable().await.unwrap() < Lsn::new(n) {}
         if n % 3 == 0 {
-            disk.journal.checkpoint(Lsn::new(n), &snapshot(n)).unwrap();
+            disk.journal.checkpoint(Lsn::new(n), Box::new(snapshot(n))).unwrap();
         }
     }
     drop(disk);
@@ -119,4 +119,25 @@ async fn a_checkpoint_replaces_what_it_covers() {
     assert_eq!(disk.recovered.records, vec![]);
     assert_eq!(disk.recovered.last, Lsn::new(9));
     assert!(!dir.path().join("00000000000000000001.journal").exists());
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_snapshot_that_finds_no_room_leaves_nothing_behind_and_holds_up_no_record() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut disk = Disk::open(dir.path(), owner(1), Expect::Any(DiskId::new(9))).unwrap();
+    let part = dir.path().join(hyperscale_core::journal::snapshot::file_name(1) + ".part");
+    std::os::unix::fs::symlink("/dev/full", &part).unwrap();
+    let ledger = hyperscale_core::journal::LedgerSnapshot::Manager(Box::default());
+    let snapshot = hyperscale_core::journal::Snapshot { head: SnapshotMetadata::default(), ledger };
+    disk.journal.append(Lsn::new(1), &record(1)).unwrap();
+    disk.journal.checkpoint(Lsn::new(1), Box::new(snapshot)).unwrap();
+    disk.journal.append(Lsn::new(2), &record(2)).unwrap();
+    while disk.journal.durable().await.unwrap() < Lsn::new(2) {}
+    disk.journal.close().unwrap();
+    assert!(!part.is_symlink());
+    // What a process left that died over it.
+    fs::write(&part, "half").unwrap();
+    let disk = Disk::open(dir.path(), owner(1), Expect::Formed).unwrap();
+    assert_eq!((disk.recovered.records.len(), part.exists()), (2, false));
 }

@@ -307,7 +307,11 @@ fn cluster(result: &JobResult) -> Cluster {
         generator.saturated_seconds += workflow.totals.saturated;
         covered += workflow.covered_ms;
         planned += workflow.planned_ms;
-        let is_told = |loss: &&CoreLoss| loss.items > 0 || loss.kind == LossKind::Parked;
+        let is_told = |loss: &&CoreLoss| {
+            // What only time ends plans no items: there a gap is its length.
+            let is_gap = loss.until >= loss.from.after(Duration::from_secs(1));
+            loss.items > 0 || loss.kind == LossKind::Parked || is_gap
+        };
         let known = workflow.losses.iter().filter(is_told);
         let at = |time: PlanTime| time.elapsed().saturating_add(workflow.start).as_secs_f64();
         losses.extend(known.map(|loss| {

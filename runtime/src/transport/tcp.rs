@@ -178,7 +178,9 @@ async fn keep(mut search: Search, me: Hello, peers: Peers, inbox: mpsc::Sender<I
             tracing::warn!(node = %to.node, addr = to.addr, failure, "not connected");
             told = failure;
         }
-        tokio::time::sleep(backoff).await;
+        // Else everybody who lost this peer at one instant comes back at one instant.
+        let share = 512 + (crate::boot::entropy() % 512) as u32;
+        tokio::time::sleep(backoff * share / 1024).await;
         backoff = (backoff * 2).min(BACKOFF_MAX);
     }
 }

@@ -131,6 +131,11 @@ impl SimClient {
 
     /// An answer arrived.
     pub fn hear(&mut self, now: u64, attempt: u64, reply: Reply) -> Option<Question> {
+        // Nobody is here to read an archive for it; archive-kept does.
+        let reply = match (reply, self.job) {
+            (Reply::Archived(_), Some(job)) => Reply::Refused(Refusal::Forgotten(job)),
+            (reply, _) => reply,
+        };
         self.history.on_heard(now, attempt, &reply);
         if self.open.take_if(|open| *open == attempt).is_some()
             && let Some(wait) = retry_after(&reply)

@@ -2,9 +2,9 @@
 
 use hyperscale_core::input::Sample;
 
-use super::overload;
 use super::shapes::{self, MS};
 use super::{Class, Fault, Faults, Ground};
+use super::{overload, wear};
 use crate::ids::{HostIx, HostRange};
 use crate::layout::Group;
 use crate::streams::Stream;
@@ -49,7 +49,15 @@ pub fn schedule(classes: &[Class], ground: Ground) -> Faults {
             Class::Strain => strains(ground, &mut list),
             Class::Stranger => strangers(ground, &mut list),
             Class::Spoil => spoils(ground, &mut list),
-            Class::Loss
+            Class::HungDisk
+            | Class::SlowDisk
+            | Class::Retune
+            | Class::Clog
+            | Class::Starve
+            | Class::Relapse
+            | Class::Shutdown => wear::faults(ground, *class, &mut list),
+            Class::Swerve
+            | Class::Loss
             | Class::Dup
             | Class::Reorder
             | Class::Spike

@@ -63,8 +63,9 @@ fn between(places: u16, side: u64, ways: u64) -> Vec<Link> {
     let mut links = Vec::new();
     for from in 0..places {
         for to in 0..places {
-            let out = side >> from & 1 == 1 && side >> to & 1 == 0;
-            let back = side >> from & 1 == 0 && side >> to & 1 == 1;
+            let is_in =
+                |place: u16| side.checked_shr(place.into()).is_some_and(|bits| bits & 1 == 1);
+            let (out, back) = (is_in(from) && !is_in(to), !is_in(from) && is_in(to));
             if (out && ways != 1) || (back && ways != 2) {
                 links.push((Place::new(from), Place::new(to)));
             }

@@ -32,7 +32,7 @@ fn said<C: Command>(from: Member, view: &GroupView, bits: u64) -> Message {
         _ => Term::new(u64::MAX),
     };
     let (group, to, body) = (view.group, view.me.disk, body(from, view, term, bits));
-    C::message(consensus::Message { group, from, to, term, body })
+    C::message(consensus::Message { group, from, to, term, silence: Default::default(), body })
 }
 
 fn body<C: Command>(from: Member, view: &GroupView, term: Term, bits: u64) -> Body<C> {

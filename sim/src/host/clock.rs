@@ -21,6 +21,8 @@ pub struct Clock {
     pub offset: u64,
     /// How much faster than true time it runs, millionths.
     pub drift_ppm: i32,
+    /// From this true time on it is as much slower.
+    pub swerves: Option<u64>,
 }
 
 impl Clock {
@@ -37,15 +39,20 @@ impl Clock {
 
     /// What the clock shows at a true time, nanoseconds.
     pub fn local(self, true_ns: u64) -> Instant {
-        let passed = i128::from(true_ns) * (MILLION + i128::from(self.drift_ppm)) / MILLION;
+        let (all, drift) = (i128::from(true_ns), i128::from(self.drift_ppm));
+        let after = i128::from(self.swerves.map_or(0, |at| true_ns.saturating_sub(at)));
+        let passed = (all * (MILLION + drift) - after * 2 * drift) / MILLION;
         Instant::from_nanos((self.at_zero() + passed).max(0) as u64)
     }
 
     /// The first true time at which the clock shows at least `local`.
     pub fn true_at(self, local: Instant) -> u64 {
         let passed = i128::from(local.as_nanos()) - self.at_zero();
-        let rate = MILLION + i128::from(self.drift_ppm);
-        let floor = passed * MILLION / rate;
+        let drift = i128::from(self.drift_ppm);
+        let floor = match self.swerves.filter(|at| self.local(*at) < local) {
+            Some(at) => (passed * MILLION - i128::from(at) * 2 * drift) / (MILLION - drift),
+            None => passed * MILLION / (MILLION + drift),
+        };
         let true_ns = u64::try_from(floor.max(0)).unwrap_or(u64::MAX);
         if self.local(true_ns) < local { true_ns.saturating_add(1) } else { true_ns }
     }
@@ -81,7 +88,8 @@ fn one(
         1 | 3 => -(bound as i32),
         _ => within,
     };
-    Clock { offset: if on(Class::Offset) { offset } else { 1_000_000_000 }, drift_ppm }
+    let swerves = on(Class::Swerve).then(|| cursor.within(1_000_000_000, 15_000_000_000));
+    Clock { offset: if on(Class::Offset) { offset } else { 1_000_000_000 }, drift_ppm, swerves }
 }
 
 #[cfg(test)]
@@ -91,7 +99,7 @@ mod tests {
     #[test]
     fn a_wake_is_never_early_and_at_most_two_nanoseconds_late() {
         for drift_ppm in [-200_000, -10_000, -1, 0, 1, 10_000, 200_000] {
-            let clock = Clock { offset: 12_345_678_901, drift_ppm };
+            let clock = Clock { offset: 12_345_678_901, drift_ppm, swerves: Some(1_000_003) };
             for step in 0..1_000_u64 {
                 let wanted = Instant::from_nanos(
                     Instant::FIRST.as_nanos() + clock.offset + step * 7_777_777,

@@ -51,13 +51,15 @@ impl AnyNode {
     pub fn recover(case: &Case, host: HostIx, boot: Boot, disk: Recovered) -> Result<Self, String> {
         let id = host.node_id();
         let built = match case.layout.role(host) {
-            Role::Gate => Node::recover(id, case.gate_config(host), boot, disk).map(Self::Gate),
+            Role::Gate => {
+                Node::recover(id, case.gate_config(host, boot), boot, disk).map(Self::Gate)
+            }
             Role::Manager(datacenter) => {
-                let config = case.manager_config(host, datacenter);
+                let config = case.manager_config(host, boot, datacenter);
                 Node::recover(id, config, boot, disk).map(Self::Manager)
             }
             Role::Worker(datacenter) => {
-                let config = case.worker_config(host, datacenter);
+                let config = case.worker_config(host, boot, datacenter);
                 Node::recover(id, config, boot, disk).map(Self::Worker)
             }
         };

@@ -61,11 +61,12 @@ impl ArchiveKept {
             Ok(archive) => archive,
             Err(error) => return broken(Self::INV, format!("{id}: its archive: {error}")),
         };
-        if job.result.as_ref() != Some(&archive.result) {
+        let result = job.result();
+        if result.as_ref() != Some(&archive.result) {
             return broken(Self::INV, format!("{id}: its archive has another result"));
         }
         let stats = archive.stats(1);
-        let result = job.result.iter().flat_map(|result| &result.result.workflows);
+        let result = result.iter().flat_map(|result| &result.result.workflows);
         for workflow in result {
             let of = stats.workflows.iter().find(|one| one.workflow == workflow.workflow);
             let (found, wanted) = (of.map_or(0, in_windows), requests(workflow));

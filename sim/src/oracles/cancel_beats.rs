@@ -37,7 +37,7 @@ impl Oracle for CancelBeats {
             }
             GateCommand::EndJob { job, .. } if owned => {
                 let ended = self.ledger.job(*job).filter(|j| j.ended == Some(chosen.index));
-                let completed = ended.is_some_and(|j| j.status == JobStatus::Completed);
+                let completed = ended.is_some_and(|j| is_done(j.status));
                 if completed && self.cancels.contains_key(job) {
                     return broken(Self::INV, format!("{job:?} ends after its cancel"));
                 }
@@ -53,7 +53,7 @@ impl Oracle for CancelBeats {
             let Some(cancel) = self.cancels.get(&id) else { continue };
             let first = self.ends.get(&id).is_none_or(|end| cancel < end);
             view.judge(1);
-            if first && job.status == JobStatus::Completed {
+            if first && is_done(job.status) {
                 return broken(Self::INV, format!("{id:?} completed after its cancel"));
             }
         }
@@ -68,4 +68,9 @@ impl Oracle for CancelBeats {
         }
         Ok(())
     }
+}
+
+/// Whether a job ended as one that nobody stopped.
+fn is_done(status: JobStatus) -> bool {
+    matches!(status, JobStatus::Completed | JobStatus::Partial)
 }

@@ -14,7 +14,7 @@ use hyperscale_core::manager::ManagerCommand;
 use hyperscale_core::plan::{Plan, When};
 
 use super::halts::Halts;
-use super::{Judgement, ManagerEntry, Oracle, View, broken};
+use super::{Judgement, ManagerEntry, Oracle, Portion, View, broken};
 use crate::ids::DatacenterIx;
 
 /// Until the end of what cleans up is in the log.
@@ -24,6 +24,8 @@ const LATE_NS: u64 = 3_000_000_000;
 pub(super) struct CancelBounded {
     plans: BTreeMap<(DatacenterIx, JobId), Plan>,
     halts: Halts,
+    /// When single workflows were to end.
+    stopped: BTreeMap<Portion, u64>,
 }
 
 impl Oracle for CancelBounded {
@@ -36,6 +38,13 @@ impl Oracle for CancelBounded {
             let plan = || (**plan).clone();
             self.plans.entry((datacenter, part.job)).or_insert_with(plan);
         }
+        // A part that is being ended as a whole takes no further cancel of a workflow.
+        if let ManagerCommand::Cancel { part, workflow: Some(ix), .. }
+        | ManagerCommand::Fail { part, workflow: Some(ix), .. } = command
+            && self.halts.halted((datacenter, part.job)).is_none()
+        {
+            self.stopped.entry((datacenter, part.job, *ix)).or_insert(view.now);
+        }
         self.halts.on_committed(datacenter, command, view.now);
         Ok(())
     }
@@ -46,19 +55,20 @@ impl Oracle for CancelBounded {
         let bound = (lease.ttl.as_nanos() * 1_000_000 / slow) as u64 + 1_000;
         for run in &view.truth.runs {
             let part = (run.datacenter, run.run.shard.job);
-            let Some((halted, plan)) = self.halts.halted(part).zip(self.plans.get(&part)) else {
-                continue;
-            };
+            let Some(plan) = self.plans.get(&part) else { continue };
+            let halted = self.halts.halted(part);
             let planned = plan.workflows.get(usize::from(run.run.shard.workflow.get()));
             let is_spared = planned.is_some_and(|planned| planned.when == When::Always)
                 && !plan.cleanup_timeout.is_zero();
             let most = plan.cleanup_timeout.as_nanos() * 1_000_000 / slow;
-            let by_time = view.is_undisturbed().then_some(halted + most as u64 + LATE_NS);
+            let by_time =
+                halted.filter(|_| view.is_undisturbed()).map(|at| at + most as u64 + LATE_NS);
             let from = match is_spared {
-                false => Some(halted),
+                false => halted,
                 true => self.halts.whole(part).into_iter().chain(by_time).min(),
             };
-            let Some(from) = from else { continue };
+            let alone = self.stopped.get(&(part.0, part.1, run.run.shard.workflow)).copied();
+            let Some(from) = from.into_iter().chain(alone).min() else { continue };
             view.judge(u64::from(run.license_end() > from));
             if run.last_request > from + bound {
                 return broken(

@@ -40,6 +40,7 @@ struct Grant {
     term: Term,
     at: u64,
     local: Instant,
+    ttl: Duration,
 }
 
 impl Oracle for FirstConfirmAlone {
@@ -66,22 +67,23 @@ impl Oracle for FirstConfirmAlone {
     fn on_given(&mut self, view: &View<'_>, host: HostIx, effect: &Effect) -> Judgement {
         let Effect::Send { msg, .. } = effect else { return Ok(()) };
         let Message::Confirm(confirm) = &**msg else { return Ok(()) };
-        let is_issue = |kind| matches!(kind, VerdictKind::Issue { .. });
-        let mut issued = confirm.verdicts.iter().filter(|verdict| is_issue(verdict.kind));
-        issued.try_for_each(|verdict| self.on_issue(view, host, verdict.run))
+        confirm.verdicts.iter().try_for_each(|verdict| match verdict.kind {
+            VerdictKind::Issue { ttl, .. } => self.on_issue(view, host, verdict.run, ttl),
+            _ => Ok(()),
+        })
     }
 }
 
 impl FirstConfirmAlone {
-    fn on_issue(&mut self, view: &View<'_>, host: HostIx, run: RunId) -> Judgement {
+    fn on_issue(&mut self, view: &View<'_>, host: HostIx, run: RunId, ttl: Duration) -> Judgement {
         let Some(datacenter) = view.case.layout.datacenter_of(host) else { return Ok(()) };
         let key = (datacenter, run.shard, run.fence.index);
         let local = view.local(host);
         let term =
             view.manager(host).map(|(_, manager)| manager.group().term()).unwrap_or_default();
         let grants = self.granted.entry(key).or_default();
-        grants.retain(|grant| grant.by != host);
-        grants.push(Grant { by: host, term, at: view.now, local });
+        grants.retain(|grant| (grant.by, grant.ttl) != (host, ttl));
+        grants.push(Grant { by: host, term, at: view.now, local, ttl });
         if !self.confirmed.insert((datacenter, run)) {
             return Ok(());
         }
@@ -117,13 +119,13 @@ impl FirstConfirmAlone {
     ) -> Option<Grant> {
         let lease = view.case.lease;
         let (drift, million) = (u128::from(lease.drift_ppm), 1_000_000);
-        let wait = (lease.ttl.as_nanos() * (million + drift)).div_ceil(million - drift);
-        let held = (lease.ttl.as_nanos() * million).div_ceil(million - drift) as u64;
+        let wait = |ttl: Duration| (ttl.as_nanos() * (million + drift)).div_ceil(million - drift);
+        let held = |ttl: Duration| (ttl.as_nanos() * million).div_ceil(million - drift) as u64;
         let beyond = view.case.has(Class::DriftBeyond);
         let open = |grant: &&Grant| match grant.by == own.0 {
             true if beyond && grant.term != lost => false,
-            true => grant.local.after(Duration::from_nanos(wait as u64)) > own.1,
-            false => !beyond && grant.at + held > view.now,
+            true => grant.local.after(Duration::from_nanos(wait(grant.ttl) as u64)) > own.1,
+            false => !beyond && grant.at + held(grant.ttl) > view.now,
         };
         self.granted.get(run)?.iter().find(open).copied()
     }

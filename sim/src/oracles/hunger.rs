@@ -73,7 +73,11 @@ fn span_ns(view: &View<'_>, run: &RunTruth, fault: &Fault) -> Option<u64> {
             *down
         }
         Fault::Drain { host, patience, down } if managers.contains(host) => patience + down,
-        Fault::Pause { host, span } | Fault::SlowSync { host, span } if managers.contains(host) => {
+        Fault::Pause { host, span }
+        | Fault::SlowSync { host, span }
+        | Fault::Drag { host, span, .. }
+            if managers.contains(host) =>
+        {
             *span
         }
         Fault::CrashLeader { group, down, .. } if leads(group) => *down,

@@ -28,6 +28,8 @@ pub(super) struct LoadResumes {
     deaths: Vec<Death>,
     /// Workflows that were given up, where and when.
     failed: Vec<(JobId, WorkflowIx, DatacenterIx, u64)>,
+    /// When a job, or one of its workflows, was cancelled.
+    cancelled: Vec<(JobId, Option<WorkflowIx>, u64)>,
 }
 
 impl Oracle for LoadResumes {
@@ -51,6 +53,8 @@ impl Oracle for LoadResumes {
     fn on_manager_entry(&mut self, view: &View<'_>, entry: ManagerEntry<'_>) -> Judgement {
         if let ManagerCommand::Fail { part, workflow: Some(workflow), .. } = entry.command {
             self.failed.push((part.job, *workflow, entry.datacenter, view.now));
+        } else if let ManagerCommand::Cancel { part, workflow, .. } = entry.command {
+            self.cancelled.push((part.job, *workflow, view.now));
         }
         Ok(())
     }
@@ -96,10 +100,17 @@ impl LoadResumes {
     }
 
     /// Whether the load has nothing to come back to: the target let shards of the workflow not
-    /// begin until its retries were used up.
+    /// begin until its retries were used up, or it was cancelled.
     fn is_given_up(&self, view: &View<'_>, death: &Death) -> bool {
         let run = &view.truth.runs[death.place];
         let shard = run.run.shard;
+        let due = (death.at + bound_ns(view))
+            .max(death.back.flatten().map_or(0, |at| at + 1_000_000_000));
+        let mut cancels =
+            self.cancelled.iter().filter(|(job, _, at)| *job == shard.job && *at <= due);
+        if cancels.any(|(_, only, _)| only.is_none_or(|only| only == shard.workflow)) {
+            return true;
+        }
         let own = (shard.job, shard.workflow, run.datacenter);
         let mut failed = self.failed.iter().filter(|of| (of.0, of.1, of.2) == own);
         failed.any(|(.., at)| {
@@ -196,7 +207,9 @@ fn is_quiet(view: &View<'_>, host: HostIx) -> bool {
             own || !touches(*at, down.unwrap_or(until))
         }
         Fault::Pause { host, .. } if layout.is_gate(*host) => true,
-        Fault::Pause { span, .. } | Fault::Cut { span, .. } => !touches(*at, *span),
+        Fault::Pause { span, .. } | Fault::Drag { span, .. } | Fault::Cut { span, .. } => {
+            !touches(*at, *span)
+        }
         Fault::CrashLeader { group, down, .. } => {
             group.datacenter().is_none() || !touches(*at, *down)
         }
@@ -211,9 +224,11 @@ fn is_quiet(view: &View<'_>, host: HostIx) -> bool {
         Fault::Strain { .. } => !touches(*at, 12_000_000_000),
         Fault::Drain { patience, down, .. } => !touches(*at, patience + down),
         // An overloaded gate is nothing to a run, nor is a stranger.
-        Fault::Heal { .. } | Fault::Leave { .. } | Fault::Slow { .. } | Fault::Accost { .. } => {
-            true
-        }
+        Fault::Heal { .. }
+        | Fault::Quit { .. }
+        | Fault::Leave { .. }
+        | Fault::Slow { .. }
+        | Fault::Accost { .. } => true,
         // What is damaged is noticed when somebody wants it.
         Fault::Spoil { .. } => {
             *at > until || view.case.jobs.iter().all(|job| job.plan.files().next().is_none())

@@ -33,8 +33,10 @@ mod job_once;
 mod job_terminal;
 mod job_whole;
 mod journal_tail;
+mod keys_age;
 mod leader_lease;
 mod leader_per_term;
+mod leader_yields;
 mod lease_exclusive;
 mod ledger_equal;
 mod ledger_linear;
@@ -53,6 +55,7 @@ mod plan_ceiling;
 mod plan_shape;
 mod priority_order;
 mod queue_fair;
+mod result_true;
 mod retry_after;
 mod retry_budget;
 mod route_sane;
@@ -61,12 +64,14 @@ mod routes;
 mod run_exclusive;
 mod seen;
 mod shares_exact;
+mod stop_obeyed;
 mod sums;
 mod suspicion_expires;
 mod terminal_eventually;
 mod thresholds_true;
 mod timeout_honest;
 mod totals_exact;
+mod totals_saved;
 mod view;
 mod vote_durable;
 mod vus_told;
@@ -107,7 +112,13 @@ trait Oracle: fmt::Debug {
     const IS_WIDE: bool = false;
 
     /// A message is about to be taken.
-    fn on_received(&mut self, view: &View<'_>, host: HostIx, from: HostIx) -> Judgement {
+    fn on_received(
+        &mut self,
+        view: &View<'_>,
+        host: HostIx,
+        from: HostIx,
+        msg: &Message,
+    ) -> Judgement {
         view.ignore()
     }
 

@@ -17,7 +17,7 @@ trait Watcher: fmt::Debug {
 impl<O: Oracle> Watcher for O {
     fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Judgement {
         match *seen {
-            Seen::Received { host, from } => self.on_received(view, host, from),
+            Seen::Received { host, from, msg } => self.on_received(view, host, from, msg),
             Seen::Called { host, call, command } => self.on_called(view, host, call, command),
             Seen::Given { host, effect } => self.on_given(view, host, effect),
             Seen::Left { host, effect } => self.on_left(view, host, effect),
@@ -167,5 +167,10 @@ fn all() -> Vec<Seat> {
         Seat::of::<super::thresholds_true::ThresholdsTrue>(),
         Seat::of::<super::peer_confirmed::PeerConfirmed>(),
         Seat::of::<super::suspicion_expires::SuspicionExpires>(),
+        Seat::of::<super::result_true::ResultTrue>(),
+        Seat::of::<super::leader_yields::LeaderYields>(),
+        Seat::of::<super::stop_obeyed::StopObeyed>(),
+        Seat::of::<super::totals_saved::TotalsSaved>(),
+        Seat::of::<super::keys_age::KeysAge>(),
     ]
 }

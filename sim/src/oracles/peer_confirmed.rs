@@ -6,6 +6,7 @@
 use hyperscale_core::ids::{Lsn, NodeId};
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::membership::Standing;
+use hyperscale_core::wire::Message;
 
 use super::{Judgement, Oracle, View, broken};
 use crate::ids::HostIx;
@@ -27,7 +28,13 @@ impl Oracle for PeerConfirmed {
         Ok(())
     }
 
-    fn on_received(&mut self, view: &View<'_>, host: HostIx, from: HostIx) -> Judgement {
+    fn on_received(
+        &mut self,
+        view: &View<'_>,
+        host: HostIx,
+        from: HostIx,
+        _: &Message,
+    ) -> Judgement {
         let (hosts, from) = (view.case.layout.hosts().len(), usize::from(from));
         let row = &mut self.heard[usize::from(host)];
         if row.len() <= from {

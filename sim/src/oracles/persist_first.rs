@@ -13,7 +13,7 @@ use hyperscale_core::gate::GateCommand;
 use hyperscale_core::ids::{JobId, LogIndex, PartId, RunId, ShardId};
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::manager::ManagerCommand;
-use hyperscale_core::wire::{Message, PartPhase, VerdictKind};
+use hyperscale_core::wire::{Claim, Message, NotOwner, PartPhase, VerdictKind, Withdraw};
 
 use super::{GateEntry, Judgement, ManagerEntry, Oracle, View, broken};
 use crate::ids::{DatacenterIx, HostIx};
@@ -122,6 +122,9 @@ impl Oracle for PersistFirst {
                 self.on_ack(view, ack.part, home.as_deref())
             }
             Effect::Send { msg, .. } => self.on_message(view, msg, datacenter),
+            Effect::Publish { job, update, .. } if update.view.status.is_terminal() => {
+                self.gate_states(view, Fact::JobEnded(*job), "a last update")
+            }
             Effect::Reply { reply, .. } => self.on_reply(view, reply),
             _ => Ok(()),
         }
@@ -160,6 +163,14 @@ impl PersistFirst {
             Message::Scale(said) => {
                 self.gate_states(view, Fact::GateEntry(said.fence.index), "a number of VUs")
             }
+            Message::Claim(Claim { fence, .. })
+            | Message::NotOwner(NotOwner { fence, .. })
+            | Message::Withdraw(Withdraw { offer: fence, .. }) => {
+                self.gate_states(view, Fact::GateEntry(fence.index), "a fence")
+            }
+            Message::SessionAck(ack) => {
+                self.gate_states(view, Fact::GateEntry(ack.session), "a session")
+            }
             Message::PartReport(report) => self.on_report(view, report.part, &report.phase, of),
             Message::Prepare(prepare) => {
                 let run = prepare.run;
@@ -179,13 +190,9 @@ impl PersistFirst {
             | Message::Gates(_)
             | Message::Managers(_)
             | Message::NotLeader(_)
-            | Message::Claim(_)
-            | Message::NotOwner(_)
             | Message::SessionBeat(_)
-            | Message::SessionAck(_)
             | Message::Swim(_)
             | Message::Files(_)
-            | Message::Withdraw(_)
             | Message::Heartbeat(_)
             | Message::Report(_)
             | Message::Final(_) => Ok(()),
@@ -215,8 +222,9 @@ impl PersistFirst {
                 self.manager_states(view, Fact::Accepted(part), of, "an acceptance")
             }
             PartPhase::Running => self.manager_states(view, Fact::Begun(part), of, "a begun part"),
-            // A workflow can be stopped by its own failure, too.
-            PartPhase::Cancelling => Ok(()),
+            PartPhase::Cancelling => {
+                self.manager_states(view, Fact::PartCancelled(part), of, "a cancel")
+            }
             PartPhase::Ended(result) if result.cancelled => {
                 self.manager_states(view, Fact::PartCancelled(part), of, "a cancelled part")
             }

@@ -3,10 +3,14 @@
 //! loops finish.
 //!
 //! Watches what each run owed, and when it was idle or starved: ground truth that is kept beside
-//! its pacer (`engine::duty`). Holds nothing. Speaks at the end.
+//! its pacer (`engine::duty`). Holds what runs say of being held up. Speaks at the end.
 
+use std::collections::BTreeMap;
+
+use hyperscale_core::ids::RunId;
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::report::{JobResult, JobStatus, LossKind, WorkflowStatus};
+use hyperscale_core::wire::Message;
 
 use super::hunger::unexcused_ns;
 use super::{Judgement, Oracle, View, broken};
@@ -27,11 +31,23 @@ const DISTURBED_NS: u64 = 15_000_000_000;
 const SLEWED_PPM: i32 = 50_000;
 
 #[derive(Debug, Default)]
-pub(super) struct PlanShape;
+pub(super) struct PlanShape {
+    /// For how long each run says in its last word that it was held up, nanoseconds.
+    declared: BTreeMap<RunId, u64>,
+}
 
 impl Oracle for PlanShape {
     const INV: Inv = Inv::PlanShape;
     const RESTS_ON_CLOCKS: bool = true;
+
+    fn on_sent(&mut self, _: &View<'_>, _: HostIx, msg: &Message) -> Judgement {
+        if let Message::Final(end) = msg {
+            let spans =
+                end.parked.iter().map(|span| span.until.as_nanos().abs_diff(span.from.as_nanos()));
+            self.declared.insert(end.run, spans.sum());
+        }
+        Ok(())
+    }
 
     fn on_over(&mut self, view: &View<'_>) -> Judgement {
         view.truth.runs.iter().try_for_each(|run| self.on_run(view, run))?;
@@ -57,9 +73,20 @@ impl PlanShape {
         let is_open_loop = executor.is_open_loop();
         let starved: u64 = run.hungers.iter().map(|(from, until)| until - from).sum();
         let is_starved = starved > STARVED_NS;
+        let struck =
+            |is: &dyn Fn(&Fault) -> bool| view.script.faults().iter().any(|(_, fault)| is(fault));
+        // Its node cannot time what happens while it stands still.
+        let is_timed =
+            !struck(&|fault| matches!(fault, Fault::Pause { host, .. } if *host == run.host));
+        let longest = run.hungers.iter().map(|(from, until)| until - from).max().unwrap_or(0);
+        let is_unsaid = |declared: &u64| longest > 2 * STARVED_NS && *declared < longest / 2;
+        // Counted rounds move only once every VU has come to the ceiling, however long that takes.
+        let is_moving = executor.works_in_rounds()
+            && struck(&|fault| matches!(fault, Fault::Drain { host, .. } if *host == run.host));
         let is_short = match is_open_loop {
+            _ if is_timed && self.declared.get(&run.run).is_some_and(is_unsaid) => true,
             true => (shape.missed > 0 || is_starved) && is_led(view, run),
-            false => is_starved && unexcused_ns(view, run) > STARVED_NS,
+            false => is_starved && !is_moving && unexcused_ns(view, run) > STARVED_NS,
         };
         let is_idle = shape.idle + shape.unexcused + shape.astray + shape.forgotten > 0;
         if is_idle || is_short {
@@ -110,8 +137,8 @@ impl PlanShape {
 }
 
 /// Whether a run was stopped because its worker was leaving: its job went on to its end, and the
-/// worker had the memory for it. The form of the older minor has no word for a run that is to end
-/// what it began.
+/// worker had the memory and the time for it. The form of the older minor has no word for a run
+/// that is to end what it began.
 fn is_leaving(view: &View<'_>, run: &RunTruth) -> bool {
     if view.case.has(Class::Skew) {
         return false;
@@ -121,7 +148,8 @@ fn is_leaving(view: &View<'_>, run: &RunTruth) -> bool {
     let (mut drains, mut strains) = (false, false);
     for (_, fault) in before {
         drains |= matches!(fault, Fault::Drain { host, .. } if *host == run.host);
-        strains |= matches!(fault, Fault::Strain { host, .. } if *host == run.host);
+        strains |=
+            matches!(fault, Fault::Strain { host, .. } | Fault::Quit { host } if *host == run.host);
     }
     let results = view.sim_clients.iter().filter_map(|sim_client| sim_client.result.as_ref());
     let mut of_job = results.filter(|result| result.job == run.run.shard.job);
@@ -133,7 +161,10 @@ fn is_leaving(view: &View<'_>, run: &RunTruth) -> bool {
 fn is_led(view: &View<'_>, run: &RunTruth) -> bool {
     let managers = view.case.layout.managers(run.datacenter);
     let drift = |host: HostIx| view.case.clocks[usize::from(host)].drift_ppm;
-    let is_near = |manager: HostIx| drift(run.host) - drift(manager) <= SLEWED_PPM;
+    let is_near = |manager: HostIx| match view.case.has(Class::Swerve) {
+        true => drift(run.host).abs() + drift(manager).abs() <= SLEWED_PPM,
+        false => drift(run.host) - drift(manager) <= SLEWED_PPM,
+    };
     let is_manager = |host: &HostIx| managers.contains(host);
     let leads = |group: &Group| group.datacenter() == Some(run.datacenter);
     let disturbs = |fault: &Fault| match fault {
@@ -143,6 +174,7 @@ fn is_led(view: &View<'_>, run: &RunTruth) -> bool {
         | Fault::Leave { host, .. }
         | Fault::Pause { host, .. }
         | Fault::SlowSync { host, .. }
+        | Fault::Drag { host, .. }
         | Fault::FailSync { host, .. } => is_manager(host),
         Fault::CrashLeader { group, .. }
         | Fault::Depose { group, .. }
@@ -151,6 +183,7 @@ fn is_led(view: &View<'_>, run: &RunTruth) -> bool {
             links.iter().any(|(a, b)| is_manager(&a.host()) || is_manager(&b.host()))
         }
         Fault::Heal { .. }
+        | Fault::Quit { .. }
         | Fault::Strain { .. }
         | Fault::Slow { .. }
         | Fault::Spoil { .. }

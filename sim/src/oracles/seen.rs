@@ -6,6 +6,7 @@ use hyperscale_core::gate::GateCommand;
 use hyperscale_core::ids::{CallId, LogIndex, Lsn};
 use hyperscale_core::journal::Record;
 use hyperscale_core::manager::ManagerCommand;
+use hyperscale_core::wire::Message;
 
 use crate::ids::{DatacenterIx, HostIx};
 use crate::layout::Group;
@@ -15,7 +16,7 @@ use crate::true_log::Chosen;
 #[derive(Clone, Copy, Debug)]
 #[allow(missing_docs, reason = "the handlers say what they are")]
 pub enum Seen<'a> {
-    Received { host: HostIx, from: HostIx },
+    Received { host: HostIx, from: HostIx, msg: &'a Message },
     Called { host: HostIx, call: CallId, command: &'a Command },
     Given { host: HostIx, effect: &'a Effect },
     Left { host: HostIx, effect: &'a Effect },

@@ -9,7 +9,7 @@ use hyperscale_core::ids::{JobId, WorkflowIx};
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::plan::{Comparison, Family, Metric, Plan, Threshold, Workflow};
 use hyperscale_core::report::{JobResult, LossKind, PartOutcome, ThresholdOutcome};
-use hyperscale_core::stats::Window;
+use hyperscale_core::stats::{Totals, Window};
 
 use super::{Judgement, Oracle, View, broken};
 
@@ -18,7 +18,7 @@ pub(super) struct ThresholdsTrue;
 
 /// What the runs of a job measured, in all.
 #[derive(Debug, Default)]
-struct Sums {
+pub(super) struct Sums {
     requests: u64,
     failed: u64,
     iterations: u64,
@@ -154,9 +154,25 @@ impl ThresholdsTrue {
 }
 
 impl Sums {
+    /// Adds what a workflow measured, and its requests that speak so.
+    pub(super) fn add(&mut self, planned: &Workflow, totals: &Totals, family: Family) {
+        let steps = planned.requests().zip(&totals.steps);
+        for (_, step) in steps.filter(|(request, _)| request.talk.family() == family) {
+            self.requests += step.requests;
+            self.failed += step.failed;
+        }
+        self.iterations += totals.iterations;
+        self.dropped += totals.dropped;
+    }
+
     /// Whether a threshold holds; `None` for what no plan here asks.
     fn holds(&self, threshold: &Threshold) -> Option<bool> {
-        if threshold.workflow.is_some() {
+        self.compare(threshold).filter(|_| threshold.workflow.is_none())
+    }
+
+    /// The same where these are the sums of what it is about; `None` also without requests.
+    pub(super) fn compare(&self, threshold: &Threshold) -> Option<bool> {
+        if self.requests == 0 {
             return None;
         }
         let (part, all) = match threshold.metric {

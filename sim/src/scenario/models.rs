@@ -196,7 +196,7 @@ impl Answer {
             Answer::Refused { why, .. } => {
                 let passing =
                     ["not-ready", "outcome-unknown", "draining", "busy", "full", "rate-limited"];
-                passing.contains(&why.as_str())
+                passing.contains(&why.as_str()) || why == "disk-stalled"
             }
             _ => false,
         }

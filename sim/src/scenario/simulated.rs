@@ -136,7 +136,8 @@ fn case(topology: Topology) -> Case {
     case.side_requests = Vec::new();
     case.faults = Vec::new();
     case.calm_from = u64::MAX;
-    case.clocks = vec![Clock { offset: 1_000_000_000, drift_ppm: 0 }; topology.nodes().len()];
+    case.clocks =
+        vec![Clock { offset: 1_000_000_000, drift_ppm: 0, swerves: None }; topology.nodes().len()];
     case.lease = LeaseConfig { ttl: TTL, drift_ppm: DRIFT_PPM };
     case.manager.lease = case.lease;
     case.manager.replace_wait = REPLACE_WAIT;
@@ -321,6 +322,7 @@ fn why(refusal: &Refusal) -> &'static str {
         Refusal::Full => "full",
         Refusal::PlanInvalid(_) => "plan-invalid",
         Refusal::NotReady => "not-ready",
+        Refusal::DiskStalled => "disk-stalled",
         Refusal::Draining => "draining",
         Refusal::OutcomeUnknown => "outcome-unknown",
         Refusal::Elsewhere { .. } => "elsewhere",

@@ -28,7 +28,7 @@ use hyperscale_core::wire::Message;
 
 use crate::case::Case;
 use crate::clients::Clients;
-use crate::faults::{Class, Fault};
+use crate::faults::Fault;
 use crate::host::Step;
 use crate::hosts::Hosts;
 use crate::ids::HostIx;
@@ -100,12 +100,8 @@ impl World {
             self.fail(Violation::new(Inv::NodeSettles, detail), None);
         }
         self.on_event(event);
-        if let Some(violation) = self.truth.take_broken() {
-            let on_clocks = matches!(violation.inv, Inv::RunExclusive | Inv::IndexOnce);
-            if !on_clocks || !self.stage.case.has(Class::DriftBeyond) {
-                self.fail(violation, None);
-            }
-        }
+        let broken = self.truth.take_broken().filter(|broken| self.stage.case.owes(broken.inv));
+        broken.into_iter().for_each(|violation| self.fail(violation, None));
         true
     }
 
@@ -205,8 +201,8 @@ impl World {
                 self.leave(host, effect, content);
             }
         }
-        if let Input::Received { from, .. } = &input {
-            self.observe(Seen::Received { host, from: HostIx::of(*from) });
+        if let Input::Received { from, msg } = &input {
+            self.observe(Seen::Received { host, from: HostIx::of(*from), msg });
         }
         let Some(step) = self.hosts[host].step(&mut self.stage, input, digest) else { return };
         if let Some(effect) = step.effects.first().filter(|_| step.is_idle) {
@@ -375,6 +371,7 @@ impl World {
 
     /// A fault strikes.
     fn on_fault(&mut self, fault: Fault) {
+        let now = self.stage.now();
         match fault {
             Fault::Crash { host, between, down, class } => {
                 let is_borne = down.is_some() || self.hosts.can_lose(host, &self.true_log);
@@ -382,7 +379,7 @@ impl World {
                     return;
                 }
                 if between {
-                    return self.hosts[host].troubles.add(&fault);
+                    return self.hosts[host].troubles.add(now, &fault);
                 }
                 self.stage.tally.crashes.push(class);
                 self.crash(host, down);
@@ -413,9 +410,11 @@ impl World {
                 self.script.on_links(&mut self.stage, &mut self.network, fault);
             }
             Fault::Spoil { host, bits } => self.hosts.shelves.spoil(&mut self.stage, host, bits),
-            Fault::SlowSync { host, .. } | Fault::FailSync { host, .. } => {
-                self.hosts[host].troubles.add(&fault);
-            }
+            Fault::Quit { host } if !self.hosts[host].status().is_leaving => {}
+            Fault::Quit { host } => self.offer(host, Input::Quit, Some(3)),
+            Fault::Drag { host, .. }
+            | Fault::SlowSync { host, .. }
+            | Fault::FailSync { host, .. } => self.hosts[host].troubles.add(now, &fault),
             Fault::Strain { host, sample } => {
                 self.stage.tally.strains += u64::from(self.hosts[host].is_awake());
                 self.offer(host, Input::Sampled(sample), Some(digest::of(&sample)));

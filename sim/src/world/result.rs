@@ -114,17 +114,20 @@ impl CaseResult {
             | Class::Apart
             | Class::Depose => self.fired.cuts > 0 && self.tally.cuts.contains(&class),
             Class::Wipe | Class::Change => self.tally.replaced.contains(&class),
-            Class::Drain => self.tally.drains.0 > 0,
+            Class::Drain | Class::Shutdown => self.tally.drains.0 > 0,
             Class::CrashGate
             | Class::CrashManager
             | Class::CrashWorker
             | Class::Gone
+            | Class::Relapse
             | Class::Blackout => crashed(class),
             Class::Amnesia => {
                 crashed(class) || self.fired.cuts > 0 && self.tally.cuts.contains(&class)
             }
-            Class::Pause => self.tally.pauses > 0,
-            Class::Offset => self.tally.enabled.contains(&Class::Offset),
+            Class::Pause | Class::Starve => self.tally.pauses > 0,
+            Class::Offset | Class::Retune | Class::Swerve => self.tally.enabled.contains(&class),
+            Class::HungDisk | Class::SlowDisk => self.tally.drags.contains(&class),
+            Class::Clog => self.tally.cuts.contains(&class),
             Class::Drift => self.clocks.0 && self.tally.enabled.contains(&Class::Drift),
             Class::DriftBeyond => self.clocks.1,
             Class::Torn => self.tally.torn > 0,

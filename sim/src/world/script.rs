@@ -2,7 +2,7 @@
 //! faults stop. Does not do: the faults (`World` routes them to whom they strike).
 
 use crate::case::Case;
-use crate::faults::Fault;
+use crate::faults::{Class, Fault};
 use crate::hosts::Hosts;
 use crate::ids::Place;
 use crate::network::Network;
@@ -58,8 +58,11 @@ impl Script {
     pub fn on_links(&mut self, stage: &mut Stage, network: &mut Network, fault: Fault) {
         if let Fault::Cut { links, span, class } = fault {
             stage.tally.cuts.push(class);
-            let what = || format!("cut {links:?} for {} ms", span / 1_000_000);
+            let what = || format!("{} for {} ms: {links:?}", class.id(), span / 1_000_000);
             stage.note(Place::NETWORK, what);
+            if class == Class::Clog {
+                return network.clog(stage.now() + span, &links);
+            }
             network.cut(stage.now(), &links);
             self.later(&mut stage.queue, span, Fault::Heal { links });
         } else if let Fault::Heal { links } = fault {

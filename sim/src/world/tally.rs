@@ -21,6 +21,8 @@ pub struct Tally {
     pub crashes: Vec<Class>,
     /// Cuts that were made, by their class.
     pub cuts: Vec<Class>,
+    /// Syncs that were dragged out, by their class.
+    pub drags: Vec<Class>,
     /// Members replaced.
     pub replaced: Vec<Class>,
     /// Nodes asked to leave, and of those the ones that said in time that they may.
@@ -69,6 +71,8 @@ pub struct Tally {
     pub spoiled: u64,
     /// Runs that were ready once their files had come.
     pub supplied: u64,
+    /// Steps that wrote a record: when, whose, and with how many effects.
+    pub writes: Vec<(u64, HostIx, usize)>,
     /// Snapshots written.
     pub checkpoints: u64,
     /// Comparisons of folded and live state.

@@ -8,6 +8,7 @@
 //! Invariants: job-once, control-never-shed. Does not do: decide whose turn it is (`queue`).
 
 mod admission;
+mod ageing;
 mod calls;
 mod cancellation;
 mod questions;
@@ -23,7 +24,7 @@ use super::models::GateCommand;
 use super::peers::Peers;
 use super::state::{Committed, Entry};
 use crate::api::{Command, Refusal, Reply};
-use crate::config::AdmissionConfig;
+use crate::config::GateConfig;
 use crate::consensus::Input;
 use crate::flow::{Class, Level};
 use crate::ids::{CallId, GroupId};
@@ -34,6 +35,7 @@ use crate::replica::Replica;
 use crate::stat::Stat;
 use crate::time::Instant;
 use admission::{Admission, Submission};
+use ageing::Ageing;
 use calls::Calls;
 use cancellation::Cancellation;
 use registry::count;
@@ -42,14 +44,16 @@ use registry::count;
 #[derive(Debug)]
 pub(super) struct Clients {
     admission: Admission,
+    pub(super) ageing: Ageing,
     calls: Calls,
     pub(super) cancellation: Cancellation,
 }
 
 impl Clients {
-    pub(super) fn new(config: &AdmissionConfig) -> Self {
+    pub(super) fn new(config: &GateConfig) -> Self {
         Self {
-            admission: Admission::new(config),
+            admission: Admission::new(&config.admission),
+            ageing: Ageing::new(config.retention),
             calls: Calls::default(),
             cancellation: Cancellation::default(),
         }
@@ -202,7 +206,7 @@ impl Clients {
             self.answer(cx, answers);
         }
         if replica.is_led() {
-            self.admission.registry.on_keys(cx.now(), replica.ledger(), entry.index);
+            self.ageing.on_ledger(cx.now(), replica.ledger());
         }
     }
 
@@ -242,13 +246,8 @@ impl Clients {
 
     /// This gate leads.
     pub(super) fn on_led(&mut self, cx: &mut Cx<'_>, replica: &mut Replica<GateLedger>) {
-        self.admission.registry.on_keys(cx.now(), replica.ledger(), replica.group().committed());
+        self.ageing.on_ledger(cx.now(), replica.ledger());
         self.read_again(cx, replica);
-    }
-
-    /// This gate leads no more.
-    pub(super) fn on_stood_down(&mut self) {
-        self.admission.registry.on_stood_down();
     }
 
     /// There is a new leader: it is asked what the one before may not have answered.
@@ -264,16 +263,7 @@ impl Clients {
             self.admission.registry.give_up(call);
             self.cancellation.give_up(call);
             cx.count(Stat::QuorumMissed);
-            cx.out.reply(call, Reply::Refused(refusal));
-        }
-    }
-
-    /// Forgets old keys, as the leader.
-    pub(super) fn forget_keys(&mut self, cx: &mut Cx<'_>, replica: &mut Replica<GateLedger>) {
-        if replica.leads()
-            && let Some(command) = self.admission.registry.on_wake(cx.now())
-        {
-            replica.propose(cx, command);
+            cx.out.refuse(call, refusal);
         }
     }
 
@@ -289,7 +279,7 @@ impl Clients {
 
     /// When something is due next.
     pub(super) fn next_wake(&self) -> Option<Wake> {
-        Wake::earliest(self.calls.next_wake(), self.admission.registry.next_wake())
+        Wake::earliest(self.calls.next_wake(), self.ageing.next_wake())
     }
 
     /// Checks the bounds.

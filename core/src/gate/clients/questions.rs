@@ -36,8 +36,7 @@ pub(super) fn status(now: Instant, committed: Committed<'_>, jobs: &Jobs, id: Jo
 
 pub(super) fn result(committed: Committed<'_>, id: JobId) -> Reply {
     let Some(job) = committed.ledger.job(id) else { return archived(committed, id) };
-    let result = job.result.clone();
-    result.map_or(Reply::Refused(Refusal::NotEnded(job.status)), Reply::Result)
+    job.result().map_or(Reply::Refused(Refusal::NotEnded(job.status)), Reply::Result)
 }
 
 pub(super) fn watch(
@@ -85,7 +84,8 @@ pub(super) fn stats(
 
 /// Whether anything was measured.
 fn has_load(job: &Job) -> bool {
-    let workflows = job.result.iter().flat_map(|result| &result.result.workflows);
+    let result = job.result();
+    let workflows = result.iter().flat_map(|result| &result.result.workflows);
     workflows.flat_map(|workflow| &workflow.totals.steps).any(|step| step.tried() > 0)
 }
 

@@ -1,36 +1,27 @@
-//! Keys: which submissions are new, who waits for which entry, and when keys are forgotten.
+//! Keys: which submissions are new, and who waits for which entry.
 //!
 //! A submission is answered from its committed entry only. Submissions with a key that is in flight
 //! at this gate wait for the same entry: all of them hear the same job. Caps count what is in
-//! flight at this gate; whether there is room is decided by the ledger. Keys live for
-//! `KEY_RETENTION` at least and twice that at most; a new leader begins the span anew.
+//! flight at this gate; whether there is room is decided by the ledger.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use crate::api::{Refusal, Reply};
 use crate::digest;
 use crate::gate::ledger::{Applied, GateLedger, Key};
-use crate::gate::models::GateCommand;
-use crate::ids::{CallId, JobId, LogIndex};
+use crate::ids::CallId;
 use crate::limits::{JOBS_LIVE_MAX, KEY_BYTES_MAX, KEYS_MAX, PLANS_LIVE_BYTES_MAX};
-use crate::machine::{Cx, Wake};
+use crate::machine::Cx;
 use crate::plan::Plan;
 use crate::stat::Stat;
-use crate::time::Instant;
 use crate::wire::codec;
 
-/// How long a key stands for its job, at least.
-const KEY_RETENTION: Duration = Duration::from_secs(24 * 3600);
-
-/// Submissions in flight, and the age of keys.
+/// Submissions in flight.
 #[derive(Debug, Default)]
 pub(super) struct Registry {
     /// The submission, by number, that is in flight for a key.
     creating: BTreeMap<String, u64>,
     waiting: BTreeMap<u64, Vec<Waiter>>,
-    /// Keys of jobs below this entry are old at this instant.
-    aging: Option<(JobId, Instant)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -149,29 +140,6 @@ impl Registry {
             }
         }
         answers
-    }
-
-    /// This gate leads no more: keys are another's to forget.
-    pub(super) fn on_stood_down(&mut self) {
-        self.aging = None;
-    }
-
-    /// Keys exist up to this entry: the oldest of them are forgotten in good time.
-    pub(super) fn on_keys(&mut self, now: Instant, ledger: &GateLedger, index: LogIndex) {
-        if self.aging.is_none() && ledger.key_count() > 0 {
-            self.aging = Some((JobId::new(index.next().get()), now.after(KEY_RETENTION)));
-        }
-    }
-
-    /// Gives the entry that forgets old keys, when it is time.
-    pub(super) fn on_wake(&mut self, now: Instant) -> Option<GateCommand> {
-        let (before, _) = self.aging.take_if(|(_, at)| *at <= now)?;
-        Some(GateCommand::Forget { before })
-    }
-
-    /// When keys are old.
-    pub(super) fn next_wake(&self) -> Option<Wake> {
-        self.aging.map(|(_, at)| Wake { at, why: "forget keys" })
     }
 
     /// Whether no submission is in flight.

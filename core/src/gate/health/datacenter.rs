@@ -117,6 +117,11 @@ impl Datacenter {
         if said.term < self.term {
             return;
         }
+        let unlisted = said.leader.filter(|leader| !self.config.managers.contains(leader));
+        if let Some(leader) = unlisted.filter(|_| said.term > self.term) {
+            let datacenter = &self.config.name;
+            tracing::error!(datacenter, %leader, "a manager leads that this file does not list");
+        }
         self.term = said.term;
         match said.leader.filter(|leader| self.config.managers.contains(leader)) {
             Some(leader) => self.leader = Some(leader),

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::applied::Applied;
 use crate::bounded::{BoundedMap, BoundedVec};
-use crate::gate::models::{Job, Part};
+use crate::gate::models::{Job, KeptResult, Part, Retention};
 use crate::gate::stats;
 use crate::ids::{FileHash, JobId, LogIndex, PartIx};
 use crate::invariant::{Inv, Violation};
@@ -31,6 +31,7 @@ pub(super) struct JobTable {
     history: BoundedMap<LogIndex, JobId, JOB_HISTORY_MAX>,
     /// As the history, of those of which at most the archive is kept.
     forgotten: BoundedMap<LogIndex, (JobId, Option<StoredFile>), JOBS_FORGOTTEN_MAX>,
+    retention: Retention,
 }
 
 impl JobTable {
@@ -67,7 +68,7 @@ impl JobTable {
         thresholds: BoundedVec<ThresholdOutcome, THRESHOLDS_MAX>,
     ) {
         if let Some(job) = self.all.value_mut(&id) {
-            job.result = Some(Box::new(stats::job_result(id, job, thresholds)));
+            job.kept = Some(KeptResult::of(&stats::job_result(id, job, thresholds)));
             strip(job);
         }
         if self.history.is_full() {
@@ -75,6 +76,12 @@ impl JobTable {
         }
         // There is room: one was taken out if it was full.
         let _ = self.history.insert(index, id);
+        self.evict();
+    }
+
+    /// So much is kept from here on.
+    pub(super) fn retain(&mut self, retention: Retention) {
+        self.retention = retention;
         self.evict();
     }
 
@@ -130,7 +137,9 @@ impl JobTable {
 
     fn evict(&mut self) {
         let mut held = self.history_bytes();
-        while held > JOB_HISTORY_BYTES_MAX && self.history.len() > 1 {
+        let jobs = self.retention.jobs;
+        while (held > JOB_HISTORY_BYTES_MAX || self.history.len() > jobs) && self.history.len() > 1
+        {
             held = held.saturating_sub(self.forget_oldest());
         }
     }
@@ -152,9 +161,9 @@ impl JobTable {
         let Some(job) = self.all.get(&id) else { return Ok(()) };
         let broken = |inv, what: &str| Err(Violation::new(inv, format!("{id}: {what}: {job:?}")));
         if job.status.is_terminal() != job.ended.is_some()
-            || job.ended.is_some() != job.result.is_some()
+            || job.ended.is_some() != job.kept.is_some()
             || job.ended.is_some() == job.plan.is_some()
-            || job.result.as_ref().is_some_and(|result| result.status != job.status)
+            || job.kept.as_ref().is_some_and(|result| result.status != job.status)
         {
             return broken(Inv::JobTerminal, "terminal status, end and result disagree");
         }

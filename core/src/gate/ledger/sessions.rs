@@ -27,6 +27,10 @@ impl SessionTable {
     }
 
     pub(super) fn enrol(&mut self, gate: NodeId, session: Session) -> Applied {
+        let is_same = |held: &&mut Session| (held.disk, held.boot) == (session.disk, session.boot);
+        if let Some(held) = self.0.value_mut(&gate).filter(is_same) {
+            held.ttl = held.ttl.max(session.ttl);
+        }
         let held = self.of(gate);
         if held.is_some_and(|held| held.disk != session.disk || held.boot >= session.boot) {
             return Applied::Overtaken;

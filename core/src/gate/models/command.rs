@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::decision::Decision;
+use super::kept::Retention;
 use crate::api::Tenant;
 use crate::bounded::BoundedVec;
 use crate::ids::{DiskId, JobId, LogIndex, NodeId, PartId, WorkflowIx};
@@ -99,10 +100,13 @@ pub enum GateCommand {
         /// What time it was.
         time: WallTime,
     },
-    /// Keys of ended jobs created before this entry are forgotten.
-    Forget {
-        /// The oldest entry kept.
-        before: JobId,
+    /// Time has passed. Whenever that adds up to the retention of keys, those of ended jobs are
+    /// forgotten that were there when it did so before.
+    Age {
+        /// How much, on the leader's clock.
+        by: Duration,
+        /// What is kept.
+        retention: Retention,
     },
     /// A gate lives: the entry's index is its session. It replaces the one of an earlier boot of
     /// the same disk; while another disk of the gate has a session, this changes nothing.
@@ -113,6 +117,9 @@ pub enum GateCommand {
         disk: DiskId,
         /// The boot of that disk.
         boot: u64,
+        /// No leader renews it for longer at a time. For a boot that has its session, this is
+        /// raised.
+        ttl: Duration,
     },
     /// A session is over; its lease has surely ended.
     Expire {
@@ -199,7 +206,7 @@ impl GateCommand {
             | Self::Schedule { job, .. }
             | Self::Scale { job, .. }
             | Self::Archive { job, .. } => Some(*job),
-            Self::Forget { .. } | Self::Enrol { .. } | Self::Expire { .. } => None,
+            Self::Age { .. } | Self::Enrol { .. } | Self::Expire { .. } => None,
         }
     }
 
@@ -217,7 +224,7 @@ impl GateCommand {
             | Self::Ran { job, owner, .. } => Some((*job, *owner)),
             Self::Cancel { job, owner, .. } => owner.map(|owner| (*job, owner)),
             Self::Create { .. }
-            | Self::Forget { .. }
+            | Self::Age { .. }
             | Self::Enrol { .. }
             | Self::Expire { .. }
             | Self::Own { .. }

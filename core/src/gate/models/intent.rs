@@ -28,7 +28,7 @@ impl Intent {
             | GateCommand::Cancel { .. }
             | GateCommand::EndPart { .. }
             | GateCommand::EndJob { .. }
-            | GateCommand::Forget { .. }
+            | GateCommand::Age { .. }
             | GateCommand::Admit { .. }
             | GateCommand::TurnBack { .. }
             | GateCommand::Schedule { .. }
@@ -48,7 +48,7 @@ mod tests {
     fn a_gate_is_enrolled_once_at_a_time_whatever_its_boot() {
         let enrol = |gate, boot| {
             let (gate, disk) = (NodeId::new(gate), DiskId::new(gate));
-            Intent::of(&GateCommand::Enrol { gate, disk, boot })
+            Intent::of(&GateCommand::Enrol { gate, disk, boot, ttl: Default::default() })
         };
         assert_eq!(enrol(1, 1), enrol(1, 2));
         assert_ne!(enrol(1, 1), enrol(2, 1));

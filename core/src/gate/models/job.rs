@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::cancel::{Cancel, Stopped};
 use super::command::PartEnd;
 use super::decision::Decided;
+use super::kept::KeptResult;
 use super::part::{Duty, Part};
 use crate::api::Tenant;
 use crate::bounded::BoundedVec;
@@ -55,7 +56,7 @@ pub struct Job {
     /// The entry that ended it.
     pub ended: Option<LogIndex>,
     /// Its result, once it has ended.
-    pub result: Option<Box<JobResult>>,
+    pub kept: Option<KeptResult>,
     /// Who submitted it.
     pub tenant: Tenant,
     /// The entry with which its turn came; `None` while it waits.
@@ -123,6 +124,11 @@ pub enum Next {
 }
 
 impl Job {
+    /// Its result, once it has ended. Decodes it.
+    pub fn result(&self) -> Option<Box<JobResult>> {
+        self.kept.as_ref()?.whole.decoded().map(Box::new)
+    }
+
     /// A job as it is created.
     pub fn new(key: String, plan: Box<Plan>, owner: Owner, tenant: Tenant) -> Self {
         let part = |ix| Part {
@@ -143,7 +149,7 @@ impl Job {
             tried: BoundedVec::new(),
             decisions: BoundedVec::new(),
             ended: None,
-            result: None,
+            kept: None,
             tenant,
             admitted: None,
             bytes: u32::try_from(codec::length(&*plan)).unwrap_or(u32::MAX),

@@ -1,5 +1,7 @@
 //! A gate's session in the ledger.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{DiskId, LogIndex};
@@ -14,4 +16,6 @@ pub struct Session {
     pub disk: DiskId,
     /// The boot of that disk.
     pub boot: u64,
+    /// No leader has renewed it for longer at a time, whatever its file says.
+    pub ttl: Duration,
 }

@@ -143,7 +143,7 @@ impl Reports {
 
     /// What stays of a job becomes a file, which every gate will have.
     fn archive(&self, cx: &mut Cx<'_>, id: JobId, job: &Job) {
-        let Some(result) = job.result.clone() else { return };
+        let Some(result) = job.result() else { return };
         let archive = Archive { result, lines: self.windows.archived(id) };
         if let Some(bytes) = archive.into_bytes() {
             cx.out.file(FileOrder::Archive { job: id, bytes });

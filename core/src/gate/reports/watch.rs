@@ -7,7 +7,8 @@
 //! Totals are cumulative, so only the newest kept update has its histograms: the others are for
 //! counters over time, and a job that is watched for hours must not fill the gate's memory.
 //! Inputs: a committed change or an accepted live report. Effects: `Publish`, one per input.
-//! Bounds: `UPDATES_MAX` of a job, `UPDATES_ALL_MAX` of all, a ring per job of the ledger.
+//! Bounds: `UPDATES_MAX` of a job, `UPDATES_ALL_MAX` and `UPDATES_BYTES_MAX` of all, a ring per job
+//! of the ledger. What has ended goes first: the ledger has its last update.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,8 +17,9 @@ use crate::gate::ledger::GateLedger;
 use crate::gate::queue::positions;
 use crate::ids::{JobId, LogIndex};
 use crate::invariant::{Inv, Violation};
-use crate::limits::{UPDATES_ALL_MAX, UPDATES_MAX};
+use crate::limits::{UPDATES_ALL_MAX, UPDATES_BYTES_MAX, UPDATES_MAX};
 use crate::machine::Cx;
+use crate::stats::StepTotals;
 
 /// Updates of one owner: ten a second of every datacenter for the longest plan.
 const COUNTER_BITS: u32 = 29;
@@ -37,6 +39,7 @@ struct Ring {
     gone: u64,
     last: u64,
     updates: VecDeque<Update>,
+    bytes: usize,
 }
 
 impl Watch {
@@ -117,17 +120,18 @@ impl Watch {
     }
 
     fn keep(&mut self, epoch: LogIndex, view: JobView) -> Update {
-        if self.kept >= UPDATES_ALL_MAX {
-            let longest = self.rings.values_mut().max_by_key(|ring| ring.updates.len());
-            self.kept = self.kept.saturating_sub(longest.map_or(0, Ring::drop_oldest));
-        }
+        let bytes = footprint(&view);
+        self.make_room(bytes);
         let base = base(epoch);
-        let unseen = || Ring { gone: base, last: base, updates: VecDeque::new() };
+        let unseen = || Ring { gone: base, last: base, ..Ring::default() };
         let ring = self.rings.entry(view.job).or_insert_with(unseen);
         if ring.updates.len() >= UPDATES_MAX {
             self.kept = self.kept.saturating_sub(ring.drop_oldest());
         }
-        ring.last = ring.last.max(base).saturating_add(1);
+        // The last update has one number, also where it is made again.
+        let before = if view.status.is_terminal() { base } else { ring.last.max(base) };
+        (ring.gone, ring.last) = (ring.gone.min(before), before.saturating_add(1));
+        ring.bytes = ring.bytes.saturating_add(bytes);
         if let Some(before) = ring.updates.back_mut() {
             before.view.workflows.iter_mut().for_each(|view| view.totals.drop_histograms());
         }
@@ -136,14 +140,38 @@ impl Watch {
         self.kept = self.kept.saturating_add(1);
         update
     }
+
+    fn make_room(&mut self, bytes: usize) {
+        let held = |watch: &Self| watch.rings.values().map(|ring| ring.bytes).sum::<usize>();
+        while self.kept >= UPDATES_ALL_MAX || held(self).saturating_add(bytes) > UPDATES_BYTES_MAX {
+            let rings = self.rings.values_mut().rev().filter(|ring| !ring.updates.is_empty());
+            let Some(ring) = rings.max_by_key(|ring| (ring.has_ended(), ring.bytes)) else {
+                return;
+            };
+            self.kept = self.kept.saturating_sub(ring.drop_oldest());
+        }
+    }
 }
 
 impl Ring {
+    fn has_ended(&self) -> bool {
+        self.updates.back().is_some_and(|update| update.view.status.is_terminal())
+    }
+
     fn drop_oldest(&mut self) -> usize {
         let Some(oldest) = self.updates.pop_front() else { return 0 };
         self.gone = oldest.seq;
+        self.bytes = self.bytes.saturating_sub(footprint(&oldest.view));
         1
     }
+}
+
+/// About the memory that a view takes without its histograms. Statuses and checks of a step take
+/// as much again as the step.
+fn footprint(view: &JobView) -> usize {
+    let steps =
+        view.steps.iter().flatten().map(|(name, _)| name.len() + 2 * size_of::<StepTotals>());
+    size_of::<JobView>() + steps.sum::<usize>()
 }
 
 fn base(epoch: LogIndex) -> u64 {

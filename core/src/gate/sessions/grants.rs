@@ -25,7 +25,7 @@ use crate::wire::{SessionAck, SessionBeat};
 #[derive(Debug)]
 pub(in crate::gate) struct Grants {
     ttl: Duration,
-    wait: Duration,
+    drift_ppm: u32,
     ends: Timers<LogIndex>,
     draining: BTreeSet<NodeId>,
 }
@@ -43,26 +43,20 @@ pub(in crate::gate) enum Granted {
 
 impl Grants {
     pub(in crate::gate) fn new(ttl: Duration, drift_ppm: u32) -> Self {
-        Self {
-            ttl,
-            wait: grantor_wait(ttl, drift_ppm),
-            ends: Timers::new(),
-            draining: BTreeSet::new(),
-        }
+        Self { ttl, drift_ppm, ends: Timers::new(), draining: BTreeSet::new() }
     }
 
     /// This gate leads: its predecessor may have renewed every session a moment ago.
     pub(in crate::gate) fn on_led(&mut self, now: Instant, ledger: &GateLedger) {
         self.on_stood_down();
         for (_, session) in ledger.sessions() {
-            self.ends.set(session.index, now.after(self.wait));
+            self.ends.set(session.index, now.after(grantor_wait(session.ttl, self.drift_ppm)));
         }
     }
 
     /// This gate leads no more.
     pub(in crate::gate) fn on_stood_down(&mut self) {
-        let (ttl, wait) = (self.ttl, self.wait);
-        *self = Self { wait, ..Self::new(ttl, 0) };
+        *self = Self::new(self.ttl, self.drift_ppm);
     }
 
     /// A member beats, and this gate has an unexpired leader lease.
@@ -85,7 +79,7 @@ impl Grants {
                 } else {
                     self.draining.remove(&gate);
                 }
-                let (session, ttl) = (held.index, self.ttl);
+                let (session, ttl) = (held.index, self.ttl.min(held.ttl));
                 Granted::Renewal(SessionAck { boot, seq, session, ttl })
             }
             Some(held) if held.disk == disk && held.boot > boot => {
@@ -107,7 +101,7 @@ impl Grants {
     ) -> bool {
         let goes_on = !in_flight.contains(&Intent::Expire(session));
         if goes_on {
-            let end = now.after(self.wait);
+            let end = now.after(grantor_wait(self.ttl, self.drift_ppm));
             let end = self.ends.deadline(&session).map_or(end, |earlier| earlier.max(end));
             self.ends.set(session, end);
         }
@@ -253,7 +247,10 @@ mod tests {
         let mut ledger = GateLedger::default();
         for gate in [1, 2] {
             let (node, disk) = (NodeId::new(gate), DiskId::new(gate));
-            ledger.apply(LogIndex::new(gate), &GateCommand::Enrol { gate: node, disk, boot: 1 });
+            ledger.apply(
+                LogIndex::new(gate),
+                &GateCommand::Enrol { gate: node, disk, boot: 1, ttl: TTL },
+            );
         }
         ledger
     }
@@ -318,7 +315,8 @@ mod tests {
     #[test]
     fn the_heir_is_the_same_gate_else_the_one_with_the_fewest_jobs() {
         let (mut grants, mut ledger) = (Grants::new(TTL, DRIFT), ledger());
-        let third = GateCommand::Enrol { gate: NodeId::new(3), disk: DiskId::new(3), boot: 1 };
+        let third =
+            GateCommand::Enrol { gate: NodeId::new(3), disk: DiskId::new(3), boot: 1, ttl: TTL };
         ledger.apply(LogIndex::new(3), &third);
         grants.on_led(at(0), &ledger);
         let load = BTreeMap::from([(NodeId::new(1), 2), (NodeId::new(2), 1)]);

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::config::LeaseConfig;
 use crate::ids::LogIndex;
 use crate::machine::{Cx, Wake};
 use crate::stat::Stat;
@@ -18,7 +19,9 @@ const BEATS_MAX: usize = 64;
 /// This gate's session.
 #[derive(Debug)]
 pub(in crate::gate) struct Tenure {
-    every: Duration,
+    ttl: Duration,
+    /// What the leader granted last: its file may differ.
+    granted: Duration,
     seq: u64,
     sent: BTreeMap<u64, Instant>,
     beat_at: Instant,
@@ -28,7 +31,14 @@ pub(in crate::gate) struct Tenure {
 impl Tenure {
     /// No session; the first beat is due at once.
     pub(in crate::gate) fn new(ttl: Duration) -> Self {
-        Self { every: ttl / 6, seq: 0, sent: BTreeMap::new(), beat_at: Instant::ZERO, held: None }
+        Self {
+            ttl,
+            granted: ttl,
+            seq: 0,
+            sent: BTreeMap::new(),
+            beat_at: Instant::ZERO,
+            held: None,
+        }
     }
 
     /// Whether a beat is due.
@@ -39,7 +49,7 @@ impl Tenure {
     /// A beat leaves at this instant; its number.
     pub(in crate::gate) fn on_beat(&mut self, now: Instant) -> u64 {
         self.seq = self.seq.saturating_add(1);
-        self.beat_at = now.after(self.every);
+        self.beat_at = now.after(self.interval());
         if self.sent.len() >= BEATS_MAX {
             self.sent.pop_first();
         }
@@ -51,6 +61,12 @@ impl Tenure {
     pub(in crate::gate) fn on_ack(&mut self, cx: &mut Cx<'_>, boot: u64, ack: &SessionAck) {
         if ack.boot != boot {
             return cx.count(Stat::BootStale);
+        }
+        if ack.ttl != self.granted {
+            let (before, granted, ours) = (self.granted, ack.ttl, self.ttl);
+            tracing::info!(?before, ?granted, ?ours, "the leader grants another session_ttl");
+            self.granted = granted;
+            self.beat_at = self.beat_at.min(cx.now().after(self.interval()));
         }
         match self.sent.get(&ack.seq) {
             Some(sent) => self.extend(ack.session, sent.after(ack.ttl)),
@@ -65,6 +81,10 @@ impl Tenure {
             Some((held, end)) if held > session => Some((held, end)),
             Some(_) | None => Some((session, until)),
         };
+    }
+
+    fn interval(&self) -> Duration {
+        self.ttl.min(self.granted.max(LeaseConfig::TTL_MIN)) / 6
     }
 
     /// The session that has not ended at this instant.

@@ -264,7 +264,7 @@ fn buried(
     (part, fence): (PartId, Fence),
     offer: Option<Fence>,
 ) -> Option<Then> {
-    let tombstone = ledger.tombstone(part)?;
+    let tombstone = ledger.tombstone(fence.group, part)?;
     let then = match tombstone.buried {
         Buried::Closed => Then::Nothing,
         Buried::Unseen => Then::Answer { part, fence: tombstone.fence, phase: cancelled_unseen() },

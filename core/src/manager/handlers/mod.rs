@@ -1,6 +1,7 @@
 //! Messages by sender: each is checked here and translated for the module that decides.
 
 pub(super) mod gate;
+pub(super) mod rivals;
 pub(super) mod worker;
 
 use super::log::Log;

@@ -124,7 +124,7 @@ pub(super) fn claim(part: &mut Part, gate: NodeId, fence: Fence) -> Option<()> {
 impl ManagerLedger {
     /// A part that is not here is not to come.
     pub(super) fn bury_unseen(&mut self, id: PartId, fence: Fence) -> Option<()> {
-        let known = self.tombstone(id).map(|known| (known.buried, known.fence));
+        let known = self.tombstone(fence.group, id).map(|known| (known.buried, known.fence));
         if known.is_some_and(|(buried, _)| buried != Buried::Expired) {
             return None;
         }
@@ -147,20 +147,25 @@ impl ManagerLedger {
                 return None;
             }
             self.parts.remove(&id.job);
-        } else if self.tombstone(id).is_some_and(|known| !known.allows(offer)) {
+        } else if self.tombstone(offer.group, id).is_some_and(|known| !known.allows(offer)) {
             return None;
         }
         self.bury(id, Tombstone { fence: offer, buried: Buried::Expired });
         Some(())
     }
 
-    /// Remembers what must not come back; at the cap the oldest job's goes.
+    /// Remembers what must not come back; at the cap one of other gates goes, or the oldest job's.
     fn bury(&mut self, id: PartId, tombstone: Tombstone) {
-        self.tombstones.remove(&id);
-        if self.tombstones.is_full() {
-            self.tombstones.pop_first();
+        let (gates, all) = (tombstone.fence.group, &mut self.tombstones);
+        all.remove(&(gates, id));
+        if all.is_full() {
+            let last = all.iter().next_back().map(|(key, _)| *key);
+            match last.filter(|(of, _)| *of != gates) {
+                Some(foreign) => drop(all.remove(&foreign)),
+                None => drop(all.pop_first()),
+            }
         }
-        if self.tombstones.insert(id, tombstone).is_err() {
+        if all.insert((gates, id), tombstone).is_err() {
             tracing::debug!(?id, "no room for a tombstone");
         }
     }

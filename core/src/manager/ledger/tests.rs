@@ -59,7 +59,13 @@ fn shard(ix: u16) -> ShardId {
 
 fn assign(ix: u16, first: u64) -> ManagerCommand {
     let worker = NodeId::new(20 + u64::from(ix));
-    ManagerCommand::Assign { shard: shard(ix), worker, boot: BootId::new(1), first }
+    ManagerCommand::Assign {
+        shard: shard(ix),
+        worker,
+        boot: BootId::new(1),
+        first,
+        ttl: Duration::ZERO,
+    }
 }
 
 fn started() -> ManagerCommand {
@@ -308,7 +314,7 @@ fn run_of(log: &mut Log, id: u64, name: usize, totals: &Totals) -> Applied {
     let commands = [
         ManagerCommand::Begin { part, gate, fence: fence(2) },
         ManagerCommand::Split { part, workflow: FIRST, shards: 1 },
-        ManagerCommand::Assign { shard, worker, boot, first: 0 },
+        ManagerCommand::Assign { shard, worker, boot, first: 0, ttl: Duration::MAX },
         ManagerCommand::EndRun {
             run,
             outcome,

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::reported::Saved;
 use crate::bounded::BoundedVec;
-use crate::ids::{BootId, Fence, JobId, NodeId, PartId, RunId, ShardId, WorkflowIx};
+use crate::ids::{BootId, Fence, GroupId, JobId, NodeId, PartId, RunId, ShardId, WorkflowIx};
 use crate::input::Progress;
 use crate::limits;
 use crate::plan::{Plan, PlanTime};
@@ -68,6 +69,8 @@ pub enum ManagerCommand {
         boot: BootId,
         /// The first local item the run may issue.
         first: u64,
+        /// None of its confirmations will last longer.
+        ttl: Duration,
     },
     /// Every run was ready: Dispatched -> Running. The leader starts plan time.
     Started {
@@ -188,14 +191,44 @@ pub enum ManagerCommand {
         /// How many, over all datacenters of the job.
         vus: u32,
     },
+    /// What an open run has measured so far: what counts if it is lost together with the leader.
+    Save {
+        /// The run.
+        run: RunId,
+        /// Its report.
+        saved: Saved,
+    },
 }
 
 impl ManagerCommand {
+    /// The group of the gate on whose word it is.
+    pub(in crate::manager) fn gates(&self) -> Option<GroupId> {
+        match self {
+            Self::Accept { fence, .. }
+            | Self::Begin { fence, .. }
+            | Self::Cancel { fence, .. }
+            | Self::Claim { fence, .. }
+            | Self::Scale { fence, .. }
+            | Self::Expire { offer: fence, .. } => Some(fence.group),
+            Self::Schedule { by, .. } => by.map(|(_, fence)| fence.group),
+            Self::Split { .. }
+            | Self::Assign { .. }
+            | Self::Started { .. }
+            | Self::ItemsReserved { .. }
+            | Self::EndRun { .. }
+            | Self::EndWorkflow { .. }
+            | Self::Close { .. }
+            | Self::Fail { .. }
+            | Self::Ran { .. }
+            | Self::Save { .. } => None,
+        }
+    }
+
     /// Whose part it is about.
     pub(in crate::manager) fn job(&self) -> JobId {
         match self {
             Self::Assign { shard, .. } => shard.job,
-            Self::EndRun { run, .. } => run.shard.job,
+            Self::EndRun { run, .. } | Self::Save { run, .. } => run.shard.job,
             Self::Accept { part, .. }
             | Self::Begin { part, .. }
             | Self::Cancel { part, .. }

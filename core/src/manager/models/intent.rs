@@ -29,6 +29,7 @@ pub enum Intent {
     Scale(WorkflowKey),
     Expire(PartId),
     Ran(JobId),
+    Save(ShardId),
 }
 
 impl Intent {
@@ -58,6 +59,7 @@ impl Intent {
             ManagerCommand::Schedule { part, .. } => Self::Schedule(part.job),
             ManagerCommand::Scale { part, workflow, .. } => Self::Scale(key(part, workflow)),
             ManagerCommand::Expire { part, .. } => Self::Expire(*part),
+            ManagerCommand::Save { run, .. } => Self::Save(run.shard),
             ManagerCommand::Ran { part, .. } => Self::Ran(part.job),
         }
     }

@@ -12,6 +12,6 @@ pub use command::{ManagerCommand, RunOutcome};
 pub use intent::Intent;
 pub use key::WorkflowKey;
 pub use part::{Buried, Part, Retry, Tombstone};
-pub(super) use reported::Reported;
+pub use reported::{Reported, Saved};
 pub use shard::{Ended, Run, Shard};
 pub use workflow::{StopCause, WorkflowState};

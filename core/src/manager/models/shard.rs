@@ -1,8 +1,11 @@
 //! A shard and its latest run, as committed.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::command::RunOutcome;
+use super::reported::Saved;
 use crate::ids::{BootId, LogIndex, NodeId};
 use crate::plan::PlanTime;
 
@@ -34,6 +37,10 @@ pub struct Run {
     pub joined: PlanTime,
     /// It goes on at the very item at which the run before it stopped.
     pub is_handed: bool,
+    /// No confirmation lasts longer, whatever the file of the leader says that gives it.
+    pub ttl: Duration,
+    /// What it had measured at some time, while it is open.
+    pub saved: Option<Saved>,
     /// How it ended.
     pub ended: Option<Ended>,
 }
@@ -50,6 +57,22 @@ pub struct Ended {
 }
 
 impl Run {
+    /// As entry `index` assigns it.
+    pub fn new(index: LogIndex, worker: NodeId, boot: BootId, first: u64, ttl: Duration) -> Self {
+        Self {
+            index,
+            worker,
+            boot,
+            first,
+            reserved: first,
+            joined: PlanTime::ZERO,
+            is_handed: false,
+            ttl,
+            saved: None,
+            ended: None,
+        }
+    }
+
     /// Whether it may have been confirmed: the first reservation is committed before the first
     /// confirmation.
     pub fn may_have_issued(&self) -> bool {

@@ -34,6 +34,9 @@ pub struct Confirm {
     pub seq: u64,
     /// One verdict per judged run.
     pub verdicts: BoundedVec<Verdict, { limits::RUNS_PER_WORKER_MAX }>,
+    /// The time to live in the sender's file: it takes a worker that is silent for so long for
+    /// lost.
+    pub ttl: Option<Duration>,
 }
 
 /// What a manager decides about one run.

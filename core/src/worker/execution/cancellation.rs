@@ -6,7 +6,7 @@
 //! late finds its fence ended. Forgetting a run that the engine has stops it first.
 
 use super::{Event, Execution, Run};
-use crate::ids::RunId;
+use crate::ids::{Fence, RunId};
 use crate::machine::{Cx, Events};
 use crate::stat::Stat;
 use crate::wire::{RunEnd, RunState};
@@ -61,9 +61,15 @@ impl Execution {
 
     /// A higher fence was seen for the run's shard: every lower run of it is stopped.
     pub(in crate::worker) fn supersede(&mut self, cx: &mut Cx<'_>, by: RunId) -> Events<Event> {
+        let below = self.runs.range(RunId { fence: Fence::default(), ..by }..by);
+        self.stop_each(cx, below.filter(|(_, run)| run.is_live()).map(|(id, _)| *id).collect())
+    }
+
+    /// Stops runs that the engine has, as if a manager had.
+    pub(super) fn stop_each(&mut self, cx: &mut Cx<'_>, runs: Vec<RunId>) -> Events<Event> {
         let now = cx.now();
         let mut events = Events::none();
-        for id in self.lower(by) {
+        for id in runs {
             if self.edit(id).is_some_and(|run| run.stop(now)) {
                 for event in self.revoke(cx, id) {
                     events.push(event);

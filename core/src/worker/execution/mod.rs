@@ -48,6 +48,8 @@ pub(super) enum Input {
     Throttle(bool),
     /// The newest run must end.
     EndNewest,
+    /// Every run must end.
+    EndAll,
     /// A manager assigned a run.
     Prepare { run: RunId, slice: Box<Slice> },
     /// A manager confirmed a run.
@@ -252,7 +254,7 @@ impl Execution {
     fn on_progressed(&mut self, cx: &mut Cx<'_>, id: RunId, progress: Progress) -> Events<Event> {
         match self.edit(id) {
             Some(run) if run.is_live() => {
-                if run.observe(progress) {
+                if run.observe(progress, cx.now()) {
                     return Events::one(Event::Changed);
                 }
             }
@@ -273,7 +275,7 @@ impl Execution {
         }
         cx.count(Stat::RunEnded);
         run.end(at, cx.now());
-        run.observe(progress);
+        run.observe(progress, cx.now());
         let end = if completed { RunEnd::Completed } else { RunEnd::Stopped };
         self.finish(cx, id, end, totals)
     }
@@ -352,13 +354,6 @@ impl Execution {
         Some(run)
     }
 
-    /// The live runs of a shard below a fence.
-    pub(super) fn lower(&self, run: RunId) -> Vec<RunId> {
-        let first = RunId { fence: Fence::default(), ..run };
-        let below = self.runs.range(first..run);
-        below.filter(|(_, run)| run.is_live()).map(|(id, _)| *id).collect()
-    }
-
     fn check_run(&self, id: RunId) -> Result<(), Violation> {
         let expiry = self.expiries.deadline(&id);
         let Some(run) = self.runs.get(&id) else {
@@ -425,6 +420,10 @@ impl Machine for Execution {
             Input::Throttle(on) => {
                 let news = core::mem::replace(&mut self.throttled, on) != on;
                 if news { Events::one(Event::Changed) } else { Events::none() }
+            }
+            Input::EndAll => {
+                let all = self.runs.iter().filter(|(_, run)| run.is_live());
+                self.stop_each(cx, all.map(|(id, _)| *id).collect())
             }
             Input::EndNewest => self.on_end_newest(cx),
             Input::Prepare { run, slice } => self.on_prepare(cx, run, slice),

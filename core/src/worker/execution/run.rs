@@ -133,13 +133,14 @@ impl Run {
         let ceiling = self.ceiling().max(grant.ceiling);
         if ceiling > self.ceiling() {
             self.starved_told = false;
+            self.end_hunger(now);
         }
         self.go(Move::Confirm);
         self.parks.close(clock.read(now));
         // What was closed stays closed, whoever confirms it next.
         let closes = grant.closes || self.permit.is_some_and(|permit| permit.closes);
         if closes {
-            self.parks.wait(clock.read(now));
+            self.parks.wait(clock.read(now), self.progress);
         }
         let permit = Permit { until, ceiling, zero: clock.zero(), vus: grant.vus, closes };
         if self.permit == Some(permit) {
@@ -155,7 +156,9 @@ impl Run {
             return false;
         }
         if let (Some(clock), Some(until)) = (&self.clock, self.lease.until()) {
-            self.parks.open(clock.read(until), self.progress);
+            let at = clock.read(until);
+            self.end_hunger(until);
+            self.parks.open(at, self.progress);
         }
         true
     }
@@ -170,7 +173,12 @@ impl Run {
     }
 
     /// Takes the engine's counters. Answers whether a higher ceiling is wanted at once.
-    pub(in crate::worker) fn observe(&mut self, progress: Progress) -> bool {
+    pub(in crate::worker) fn observe(&mut self, progress: Progress, now: Instant) -> bool {
+        match self.plan_time(now).filter(|_| self.state == RunState::Running) {
+            Some(at) if progress.starved => self.parks.wait(at, self.progress),
+            Some(_) => self.end_hunger(now),
+            None => {}
+        }
         self.progress = progress;
         self.parks.observe(progress);
         let wants = progress.starved && self.state == RunState::Running && !self.starved_told;
@@ -244,6 +252,14 @@ impl Run {
     pub(in crate::worker) fn close_park(&mut self, now: Instant) {
         if let Some(at) = self.plan_time(now) {
             self.parks.close(at);
+            self.parks.end_wait(at, self.progress);
+        }
+    }
+
+    /// VUs that its ceiling held up wait no more, unless they are to begin nothing anyway.
+    fn end_hunger(&mut self, now: Instant) {
+        let closes = self.permit.is_some_and(|permit| permit.closes);
+        if let Some(at) = self.plan_time(now).filter(|_| !closes) {
             self.parks.end_wait(at, self.progress);
         }
     }

@@ -56,10 +56,14 @@ impl Worker {
             return;
         };
         self.registry.on_answered(from, sent);
+        if let Some(ttl) = confirm.ttl {
+            self.registry.on_ttl(cx.now(), from, ttl);
+        }
         for verdict in confirm.verdicts {
             let run = verdict.run;
             let input = match verdict.kind {
                 VerdictKind::Issue { ttl, ceiling, plan_time, vus, closes } => {
+                    self.registry.on_ttl(cx.now(), from, ttl);
                     let grant = Grant { sent, ttl, ceiling, plan_time, vus, closes };
                     execution::Input::Issue { run, grant }
                 }

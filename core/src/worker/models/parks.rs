@@ -1,5 +1,5 @@
-//! The spans in which a run had no confirmation, or in which its VUs waited for the last of them so
-//! that their shard could move.
+//! The spans in which a run had no confirmation, or in which its VUs waited: for a higher ceiling,
+//! or for the last of them so that their shard could move.
 //!
 //! The engine counts what it drops in a span at the latest when it issues again, so the number of
 //! a closed span is settled by the first progress that shows something started since.
@@ -19,11 +19,11 @@ pub(in crate::worker) struct Parks {
     open: Option<(PlanTime, Progress)>,
     /// What the last closed span's number is counted from.
     unsettled: Option<Unsettled>,
-    /// Since when VUs finish what they have open and begin nothing.
-    waits: Option<PlanTime>,
+    /// Since when VUs begin nothing, and the counters before.
+    waits: Option<(PlanTime, Progress)>,
 }
 
-/// How long they wait without a word.
+/// How long they wait without a word, if no arrival is dropped meanwhile.
 const WAITED_LEAST: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug)]
@@ -62,15 +62,17 @@ impl Parks {
     }
 
     /// VUs begin nothing from now on.
-    pub(in crate::worker) fn wait(&mut self, from: PlanTime) {
-        self.waits.get_or_insert(from);
+    pub(in crate::worker) fn wait(&mut self, from: PlanTime, before: Progress) {
+        self.waits.get_or_insert((from, before));
     }
 
-    /// The last VU finished, with the counters known then.
+    /// They wait no more, with the counters known then.
     pub(in crate::worker) fn end_wait(&mut self, until: PlanTime, progress: Progress) {
-        if let Some(from) = self.waits.take().filter(|from| until >= from.after(WAITED_LEAST)) {
-            self.open(from, progress);
+        let Some((from, before)) = self.waits.take() else { return };
+        if until >= from.after(WAITED_LEAST) || progress.dropped > before.dropped {
+            self.open(from, Progress { started: progress.started, ..before });
             self.close(until);
+            self.observe(progress);
         }
     }
 

@@ -22,7 +22,7 @@ fn a_boot_forms_its_group_and_reads_wait_until_it_leads() {
     let booted = ["l2 Booted", "l3 HardState { term: t1, vote: Some(d1) }", "l4 i1 term"];
     assert_eq!(effects[1..], booted);
     world.now = world.now.after(2 * S);
-    assert_eq!(lines(&world.step(Input::Wake)), ["call1 refused NotReady @l4"]);
+    assert_eq!(lines(&world.step(Input::Wake)), ["call1 refused NotReady @l0"]);
     assert_eq!(world.node.stats().count(Stat::QuorumMissed), 1);
     assert_eq!(world.step(called(2, Command::List)), []);
     assert_eq!(lines(&world.sync(3)), [] as [&str; 0]);
@@ -39,11 +39,17 @@ fn a_write_that_is_not_committed_in_time_has_an_unknown_outcome_and_is_made_once
     assert_eq!(lines(&world.step(called(1, submit("k", &plan("p"))))), ["l6 i3 create k"]);
     // Steps at one instant are a nanosecond apart on the node's clock.
     world.now = world.now.after(5 * S).after(S / 1000);
-    assert_eq!(lines(&world.step(Input::Wake)), ["call1 refused OutcomeUnknown @l6"]);
-    assert_eq!(world.step(called(2, submit("k", &plan("p")))), [], "joins the one in flight");
+    assert_eq!(lines(&world.step(Input::Wake)), ["call1 refused OutcomeUnknown @l0"]);
+    assert_eq!(
+        lines(&world.step(called(2, submit("k", &plan("p"))))),
+        ["call2 refused DiskStalled @l0"]
+    );
     let told = lines(&world.sync(1));
-    assert_eq!(told[0], "call2 created j3 @l6", "{told:?}");
-    assert!(!told.iter().any(|line| line.starts_with("call1")), "{told:?}");
+    assert!(!told.iter().any(|line| line.starts_with("call")), "{told:?}");
+    assert_eq!(
+        world.ask(submit("k", &plan("p"))),
+        Reply::Submitted { job: JobId::new(3), existing: true }
+    );
 }
 
 #[test]
@@ -161,19 +167,21 @@ fn history_drops_the_oldest_end_and_keeps_its_key() {
 }
 
 #[test]
-fn keys_of_ended_jobs_are_forgotten_after_a_day_and_live_ones_never() {
+fn keys_of_ended_jobs_age_however_often_the_gate_restarts() {
     let mut world = World::led(1);
     let old = world.submit("old", &plan("p"));
     world.ask(Command::Cancel(old));
     let report = world.heard(old, 1, ended(WorkflowStatus::Cancelled));
     world.report(EAST, report);
     assert!(world.node.role().is_idle());
-    world.now = world.now.after(23 * 3600 * S);
-    world.run(Input::Wake);
-    assert_eq!(world.ask(submit("old", &plan("p"))), Reply::Submitted { job: old, existing: true });
-    world.now = world.now.after(3601 * S);
-    world.run(Input::Wake);
-    assert_ne!(world.submit("old", &plan("p")), old);
+    for hours in (6..=48).step_by(6) {
+        assert_eq!(world.node.role().ledger().key_count(), 1, "before {hours} hours");
+        world.now = world.now.after(6 * 3600 * S).after(S);
+        world.run(Input::Wake);
+        world.crash();
+        world.run(Input::Wake);
+    }
+    assert_eq!(world.node.role().ledger().key_count(), 0);
 }
 
 #[test]

@@ -22,7 +22,12 @@ impl Log {
 }
 
 fn enrol(gate: u64, disk: u64, boot: u64) -> GateCommand {
-    GateCommand::Enrol { gate: NodeId::new(gate), disk: DiskId::new(disk), boot }
+    GateCommand::Enrol {
+        gate: NodeId::new(gate),
+        disk: DiskId::new(disk),
+        boot,
+        ttl: Default::default(),
+    }
 }
 
 fn own(job: JobId, session: u64) -> GateCommand {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hyperscale_core::bounded::{BoundedMap, BoundedString, BoundedVec};
 use hyperscale_core::gate::models::{
-    CancelCause, Candidate, Choice, Decision, Exclusion, Job, PartEnd, Session,
+    CancelCause, Candidate, Choice, Decision, Exclusion, Job, PartEnd, Retention, Session,
 };
 use hyperscale_core::gate::{Applied, GateCommand, GateLedger, Key, verdict};
 use hyperscale_core::health::HealthClass;
@@ -37,7 +37,12 @@ struct Log {
 impl Log {
     fn new() -> Self {
         let mut log = Self { ledger: GateLedger::default(), last: 0 };
-        log.apply(GateCommand::Enrol { gate: NodeId::new(1), disk: DiskId::new(1), boot: 1 });
+        log.apply(GateCommand::Enrol {
+            gate: NodeId::new(1),
+            disk: DiskId::new(1),
+            boot: 1,
+            ttl: Default::default(),
+        });
         log
     }
 
@@ -321,7 +326,9 @@ struct Stored {
     jobs: BoundedMap<JobId, Job, { JOBS_LIVE_MAX + JOB_HISTORY_MAX }>,
     history: BoundedMap<LogIndex, JobId, JOB_HISTORY_MAX>,
     forgotten: BoundedMap<LogIndex, (JobId, Option<StoredFile>), JOBS_FORGOTTEN_MAX>,
+    retention: Retention,
     keys: BoundedMap<String, Key, KEYS_MAX>,
+    aged: (JobId, std::time::Duration),
     sessions: BoundedMap<NodeId, Session, SESSIONS_MAX>,
 }
 
@@ -365,7 +372,23 @@ fn a_result_without_room_is_declared_lost_and_the_job_says_so() {
     assert_eq!(log.end(job), JobStatus::Failed);
     let ended = log.ledger.job(job).unwrap();
     assert!(ended.reason.contains("no room"), "{}", ended.reason);
-    let told = ended.result.as_ref().unwrap();
+    let told = ended.result().unwrap();
     assert!(told.is_degraded() && told.result.workflows.iter().all(|one| !one.losses.is_empty()));
     log.ledger.check_all().unwrap();
+}
+
+/// Turning back is an entry of the job and a refusal one of a part, so both may be in flight.
+#[test]
+fn a_refusal_of_an_offer_that_is_void_by_then_ends_no_part() {
+    let (mut log, plan) = (Log::new(), plan("p"));
+    let job = log.create(&plan);
+    let (part, owner) = (parts(job, &plan).next().unwrap(), LogIndex::new(log.last));
+    let decision = Decision::default();
+    log.apply(GateCommand::Place { part, datacenter: "east".to_owned(), owner, decision });
+    let (offer, end) = (LogIndex::new(log.last), PartEnd::Refused { reason: String::new() });
+    assert_eq!(log.apply(GateCommand::TurnBack { job, owner }), Applied::TurnedBack(job));
+    assert_eq!(
+        log.apply(GateCommand::EndPart { part, offer, end, result: None, owner }),
+        Applied::Overtaken
+    );
 }

@@ -315,6 +315,7 @@ impl Run {
                 self.on_status(job, status);
             }
             (_, Reply::Refused(Refusal::NotReady | Refusal::OutcomeUnknown)) => {}
+            (_, Reply::Refused(Refusal::DiskStalled)) => {}
             other => panic!("{other:?}"),
         }
     }

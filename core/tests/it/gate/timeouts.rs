@@ -38,7 +38,7 @@ fn a_job_is_ended_at_its_timeout_and_keeps_what_it_did() {
     let known = world.node.role().ledger().job(job).unwrap();
     assert_eq!(known.status, JobStatus::TimedOut);
     assert_eq!(known.reason, "it ran for its timeout of 4s");
-    let kept = &known.result.as_ref().unwrap().result.workflows[0];
+    let kept = &known.result().unwrap().result.workflows[0];
     assert_eq!(kept.totals, result(WorkflowStatus::Cancelled).workflows[0].totals);
     assert_eq!(world.node.stats().count(Stat::JobTimedOut), 1);
     assert!(world.node.role().is_idle());

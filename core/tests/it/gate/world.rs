@@ -466,7 +466,7 @@ fn record_line(record: &Record) -> String {
         }
         Some(GateCommand::Archive { job, .. }) => format!("archive {job}"),
         Some(GateCommand::Scale { job, workflow, vus }) => format!("scale {job} {workflow} {vus}"),
-        Some(GateCommand::Forget { before }) => format!("forget {before}"),
+        Some(GateCommand::Age { by, .. }) => format!("age {by:?}"),
         Some(GateCommand::Enrol { gate, boot, .. }) => format!("enrol {gate} boot {boot}"),
         Some(GateCommand::Expire { session }) => format!("expire {session}"),
         Some(GateCommand::Own { job, session }) => format!("own {job} {session}"),

@@ -72,7 +72,7 @@ fn one_workflow_from_offer_to_close() {
 
     rig.hear(GATE, PartAck { part: PART });
     assert!(rig.node.role().is_idle());
-    assert!(rig.node.role().ledger().tombstone(PART).is_some());
+    assert!(rig.node.role().ledger().tombstone(gate_fence(1).group, PART).is_some());
     rig.check_recover_equal();
 }
 
@@ -821,7 +821,10 @@ fn a_run_of_another_group_is_nobody_s() {
 fn inputs_of_other_roles_are_counted_and_dropped() {
     let mut rig = Rig::prompt();
     rig.hear(GATE, PartAck { part: PART });
-    rig.hear(worker(1), Confirm { boot: boot_of(1), seq: 1, verdicts: BoundedVec::new() });
+    rig.hear(
+        worker(1),
+        Confirm { boot: boot_of(1), seq: 1, verdicts: BoundedVec::new(), ttl: None },
+    );
     assert_eq!((rig.count(Stat::MessageStale), rig.count(Stat::MessageForeign)), (1, 1));
     assert!(rig.take().is_empty());
     assert_eq!(rig.node.next_wake(), None);

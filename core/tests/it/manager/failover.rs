@@ -73,7 +73,8 @@ fn a_leader_that_is_cut_off_falls_silent_and_lets_go() {
     cluster.island_hears_workers = true;
     let cut = cluster.now;
     cluster.pass_under_load(secs(3), millis(10));
-    let lease = hyperscale_core::consensus::ConsensusConfig::default().lease();
+    let config = hyperscale_core::consensus::ConsensusConfig::default();
+    let lease = config.lease(config.silence);
     let last = confirms_of(&cluster, node).into_iter().max().unwrap();
     assert!(last <= cut + lease, "it spoke {:?} after it was cut off", last - cut);
     let new = cluster.leader().unwrap();
@@ -155,6 +156,8 @@ fn a_leader_that_drains_hands_over_and_goes_on_voting() {
     cluster.pass_under_load(millis(300), millis(10));
     let new = cluster.leader().unwrap();
     assert!(new != old);
+    assert!(!cluster.role(old).is_drained(), "workers may have been stopped with it");
+    cluster.pass_under_load(millis(750), millis(10));
     assert!(cluster.role(old).is_drained());
     let third = (0..3).find(|ix| *ix != old && *ix != new).unwrap();
     cluster.kill(third);

@@ -44,6 +44,8 @@ pub(super) struct Cluster {
     pub(super) cut: BTreeSet<(u64, u64)>,
     /// Nodes whose process stands still until then.
     pub(super) paused: BTreeMap<u64, u64>,
+    /// Nodes whose syncs take so long.
+    pub(super) slow: BTreeMap<u64, u64>,
     pub(super) config: ConsensusConfig,
     pub(super) draws: Streams,
     queue: BTreeMap<(u64, u64), What>,
@@ -73,6 +75,7 @@ impl Cluster {
             weather: CALM,
             cut: BTreeSet::new(),
             paused: BTreeMap::new(),
+            slow: BTreeMap::new(),
             config,
             draws: Streams::new(seed, 0, 0),
             queue: BTreeMap::new(),
@@ -190,7 +193,7 @@ impl Cluster {
         let host = &self.hosts[&node];
         let (lsn, boots) = (host.disk.last, host.boots);
         if host.life.is_some() && !host.syncing && host.disk.durable < lsn {
-            let (min, max) = self.weather.sync;
+            let (min, max) = self.slow.get(&node).map_or(self.weather.sync, |span| (*span, *span));
             let wait = min + self.rng().at_most(max - min);
             self.hosts.get_mut(&node).unwrap().syncing = true;
             self.schedule(wait, What::Synced { node, boots, lsn });
@@ -228,7 +231,7 @@ impl Cluster {
     pub(super) fn envelope(&self, from: u64, to: u64, term: u64, body: Body<Command>) -> Envelope {
         let from = Member { node: NodeId::new(from), disk: self.hosts[&from].disk_id };
         let (to, term) = (self.hosts[&to].disk_id, Term::new(term));
-        Envelope { group: GroupId::new(99), from, to, term, body }
+        Envelope { group: GroupId::new(99), from, to, term, silence: self.config.silence, body }
     }
 
     pub(super) fn leads_at(&self, node: u64) -> bool {

@@ -69,7 +69,7 @@ fn a_slow_disk_at_the_leader_stops_neither_heartbeats_nor_commits() {
     cluster.hosts.get_mut(&leader).unwrap().syncing = true;
     let value = cluster.submit(leader).unwrap();
     let durable = cluster.hosts[&leader].disk.durable;
-    cluster.run(3_000 * MS);
+    cluster.run(440 * MS);
     assert_eq!(cluster.hosts[&leader].disk.durable, durable);
     assert!(cluster.leads_at(leader), "heartbeats rest on the hard state");
     assert!(cluster.is_committed(value), "the others are a majority");

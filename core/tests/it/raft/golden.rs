@@ -104,6 +104,8 @@ fn lagging(retained: usize) -> (Cluster, u64, u64) {
     let late = leader % 3 + 1;
     cluster.run(100 * MS);
     cluster.crash(late, 0);
+    // For a member that was heard of late the leader keeps all that it lacks.
+    cluster.run(1_000 * MS);
     for _ in 0..5 {
         cluster.submit(leader);
         cluster.run(10 * MS);

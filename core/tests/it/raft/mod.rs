@@ -8,3 +8,4 @@ mod judge;
 mod pitfalls;
 mod random;
 mod strangers;
+mod wear;

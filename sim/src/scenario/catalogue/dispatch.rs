@@ -51,7 +51,7 @@ pub(super) const SECTION: Section = Section {
         (
             40,
             By(
-                &["keys_of_ended_jobs_are_forgotten_after_a_day_and_live_ones_never"],
+                &["keys_of_ended_jobs_age_however_often_the_gate_restarts"],
                 "a forgotten key makes a new job",
             ),
         ),

@@ -39,7 +39,7 @@ pub(super) const SECTION: Section = Section {
                 &[
                     "a_week_of_windows_takes_fixed_memory_and_loses_nothing",
                     "history_drops_the_oldest_end_and_keeps_its_key",
-                    "keys_of_ended_jobs_are_forgotten_after_a_day_and_live_ones_never",
+                    "keys_of_ended_jobs_age_however_often_the_gate_restarts",
                     "a_checkpoint_replaces_what_it_covers",
                     "bounded",
                     "clean-slate",
