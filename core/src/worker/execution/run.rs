@@ -133,7 +133,10 @@ impl Run {
         let ceiling = self.ceiling().max(grant.ceiling);
         if ceiling > self.ceiling() {
             self.starved_told = false;
-            self.end_hunger(now);
+            // Arrivals go on while a run waits: the new ceiling may be behind them already.
+            if ceiling > self.progress.next {
+                self.end_hunger(now);
+            }
         }
         self.go(Move::Confirm);
         self.parks.close(clock.read(now));
