@@ -58,7 +58,8 @@ fn full_disks_are_said_and_waited_out() {
 
     let short = Load { seconds: 1, ..load };
     until("the gate refuses in words", LIMIT, || {
-        let ticket = cluster.ask(0, Question::Submit { key: "next".to_owned(), load: short });
+        let ticket =
+            cluster.ask(0, Question::Submit { key: "next".to_owned(), load: short.clone() });
         let answer = until("an answer", LIMIT, || cluster.answer(ticket));
         matches!(answer, Answer::Refused { why, .. } if why == "disk-stalled").then_some(())
     });
