@@ -21,6 +21,9 @@ pub(in crate::worker) struct Parks {
     unsettled: Option<Unsettled>,
     /// Since when VUs begin nothing, and the counters before.
     waits: Option<(PlanTime, Progress)>,
+    /// Dropped arrivals up to this count belong to closed spans: a wait may begin while the span
+    /// before it is still counting.
+    claimed: u64,
 }
 
 /// How long they wait without a word, if no arrival is dropped meanwhile.
@@ -70,7 +73,7 @@ impl Parks {
     pub(in crate::worker) fn end_wait(&mut self, until: PlanTime, progress: Progress) {
         let Some((from, before)) = self.waits.take() else { return };
         if until >= from.after(WAITED_LEAST) || progress.dropped > before.dropped {
-            self.open(from, Progress { started: progress.started, ..before });
+            self.open(from, Progress { dropped: before.dropped.max(self.claimed), ..progress });
             self.close(until);
             self.observe(progress);
         }
@@ -82,6 +85,7 @@ impl Parks {
             before.started = progress.started;
         }
         let Some(Unsettled { before, folded }) = self.unsettled else { return };
+        self.claimed = progress.dropped;
         if let Some(last) = self.closed.last_mut() {
             last.dropped = folded.saturating_add(progress.dropped.saturating_sub(before.dropped));
         }
@@ -178,5 +182,17 @@ mod tests {
         assert_eq!(spans.len(), limits::LOSSES_MAX);
         assert_eq!(spans[0], span(0, 5, 1));
         assert_eq!(spans[limits::LOSSES_MAX - 1], span(10_230, 10_255, 3));
+    }
+
+    #[test]
+    fn a_wait_right_after_a_span_counts_no_arrival_twice() {
+        let dropped = |dropped| Progress { dropped, ..Progress::default() };
+        let (mut parks, at) = (Parks::default(), PlanTime::from_nanos);
+        parks.open(at(1), dropped(0));
+        parks.close(at(2));
+        parks.wait(at(3), dropped(0));
+        parks.observe(dropped(10));
+        parks.end_wait(at(4), dropped(12));
+        assert_eq!(parks.into_closed().iter().map(|span| span.dropped).sum::<u64>(), 12);
     }
 }
