@@ -93,6 +93,7 @@ invariants! {
     ResultTrue = "result-true",
     LeaderYields = "leader-yields",
     KeysAge = "keys-age",
+    ModelAgrees = "model-agrees",
     StopObeyed = "stop-obeyed",
 }
 

@@ -286,6 +286,8 @@ stats! {
     PressureLowered = "pressure_lowered",
     /// Workers told to report less often.
     PressureTold = "pressure_told",
+    /// Reports of parts that were put off for a gate that does not cope.
+    ReportDeferred = "report_deferred",
     /// Reports that a worker left out because its manager wanted fewer.
     ReportSkipped = "report_skipped",
     /// Times a worker's machine came near its limits.

@@ -13,7 +13,7 @@ use hyperscale_core::effect::FileOrder;
 use hyperscale_core::gate::Gate;
 use hyperscale_core::ids::{Boot, CallId, ClusterId, DiskId, JobId, NodeId};
 use hyperscale_core::input::Input;
-use hyperscale_core::journal::{RecoverError, Recovered};
+use hyperscale_core::journal::{RecoverError, Recovered, segment};
 use hyperscale_core::limits;
 use hyperscale_core::machine::Role;
 use hyperscale_core::manager::Manager;
@@ -259,6 +259,7 @@ impl<'a> Start<'a> {
             build: env!("CARGO_PKG_VERSION").to_owned(),
             environment: environment.unwrap_or_else(|| DEFAULT_ENVIRONMENT.to_owned()),
             features: Features::of_minor(VERSION.minor),
+            format: segment::VERSION,
         };
         Ok(Running { inbox, peers, hello, task })
     }

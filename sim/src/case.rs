@@ -94,7 +94,14 @@ impl Case {
             layout => layout,
         };
         let is_aged = ClientProfile::of(streams, layout) == ClientProfile::Aged;
-        epochs::aged(Self::of_layout(seed, without, layout), epochs.or(is_aged.then_some(EPOCHS)))
+        let mut case = epochs::aged(
+            Self::of_layout(seed, without, layout),
+            epochs.or(is_aged.then_some(EPOCHS)),
+        );
+        case.jobs
+            .extend(jobs::rested(streams, case.calm_from).filter(|_| !Class::is_sparse(streams)));
+        case.clients = case.jobs.len() as u16;
+        case
     }
 
     /// What `seed` draws beside its layout.

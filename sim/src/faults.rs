@@ -85,7 +85,7 @@ classes! {
     Offset = "offset", 800_000;
     /// Clocks run at other rates, within the bound.
     Drift = "drift", 700_000;
-    /// A clock runs beyond the bound: promises that rest on clocks are waived.
+    /// A clock runs beyond the bound, or steps: promises that rest on clocks are waived.
     DriftBeyond = "drift-beyond", 340_000;
     /// A crash tears what was not synced.
     Torn = "torn", 850_000;
@@ -135,6 +135,18 @@ classes! {
     Shutdown = "shutdown", 560_000;
     /// Clocks that were fast become as slow, and the other way round.
     Swerve = "swerve", 560_000;
+    /// What a disk held is not what it holds: see `host::disk::damage`.
+    Rot = "rot", 900_000;
+    /// Every connection breaks at once, those of clients too.
+    Reset = "reset", 370_000;
+    /// The links to a node carry few bytes a second.
+    Narrow = "narrow", 370_000;
+    /// Messages of one kind are held back, while all others pass.
+    Withhold = "withhold", 380_000;
+    /// Of the messages to a node, the newest arrives first.
+    Lifo = "lifo", 370_000;
+    /// Nodes hear in the order of drawn priorities, which change at a few points (PCT).
+    Pct = "pct", 370_000;
 }
 
 impl Class {
@@ -148,8 +160,8 @@ impl Class {
         streams.draw(Stream::Swarm, 1 << 40, 0).chance(100_000)
     }
 
-    /// Whether the seed may have the classes from [`Class::HungDisk`] on. In all seeds they would
-    /// leave no job alone.
+    /// Whether the seed may have the classes from [`Class::HungDisk`] on; the others have those
+    /// from [`Class::Rot`] on. Together they would leave no job alone.
     pub fn is_worn(streams: Streams) -> bool {
         !Self::is_sparse(streams) && streams.draw(Stream::Swarm, 1 << 40, 2).chance(400_000)
     }
@@ -170,6 +182,7 @@ impl Class {
             let on = match class {
                 Class::CrashWorker => drawn || sparse,
                 Class::Gone | Class::Offset | Class::Drift => drawn,
+                _ if **class >= Class::Rot => drawn && !sparse && !is_worn,
                 _ => drawn && !sparse && (is_worn || **class < Class::HungDisk),
             };
             on && !without.contains(class)

@@ -41,7 +41,7 @@ use disk::Fate;
 use troubles::{Death, Troubles};
 
 pub use clock::Clock;
-pub use disk::Disk;
+pub use disk::{Damage, Disk};
 pub use node::AnyNode;
 pub use view::GroupView;
 
@@ -57,7 +57,7 @@ pub struct Host {
     ix: HostIx,
     clock: Clock,
     /// Workers write nothing to it.
-    disk: Disk,
+    pub(crate) disk: Disk,
     /// The engine, on a worker.
     pub engine: Engine,
     /// The process, while it lives.
@@ -379,8 +379,8 @@ impl Host {
     /// The first that is broken.
     pub fn check(&self, stage: &mut Stage) -> Result<(), Violation> {
         let Some(node) = &self.node else { return Ok(()) };
-        if node.leads() {
-            stage.on_leads(self.ix);
+        if let Some(term) = node.leads_in() {
+            stage.on_leads(self.ix, term);
         }
         node.check()?;
         let draw = stage.streams().draw(Stream::Check, self.ix.into(), self.steps);

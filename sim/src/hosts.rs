@@ -4,17 +4,18 @@ use std::ops::{Index, IndexMut};
 
 use hyperscale_core::consensus::Member;
 use hyperscale_core::effect::Effect;
-use hyperscale_core::ids::Lsn;
+use hyperscale_core::ids::{Boot, BootId, Lsn};
 use hyperscale_core::input::{FileNews, Input};
-use hyperscale_core::invariant::Violation;
+use hyperscale_core::invariant::{Inv, Violation};
 use hyperscale_core::stat::{Counters, Stat};
 
 use crate::case::Case;
 use crate::faults::Class;
-use crate::host::Host;
+use crate::host::{AnyNode, Damage, Disk, Host};
 use crate::ids::{HostIx, HostRange};
 use crate::network::versions;
 use crate::shelves::Shelves;
+use crate::streams::Stream;
 use crate::true_log::TrueLog;
 use crate::truth::Truth;
 use crate::world::Stage;
@@ -118,6 +119,39 @@ impl Hosts {
     pub fn replace_disk(&mut self, host: HostIx) -> Result<(), Violation> {
         self.shelves.on_wiped(host);
         self[host].replace_disk()
+    }
+
+    /// The disk of a dead process is damaged. Whether an operator has to replace it.
+    ///
+    /// # Errors
+    /// The node would start from it, and as another than it was.
+    pub fn damage(&mut self, stage: &mut Stage, host: HostIx) -> Result<bool, Violation> {
+        let mut cursor = stage.streams().cursor(Stream::Disk, !stage.now());
+        let (disk, damage) = (&mut self[host].disk, Damage::drawn(&mut cursor));
+        // What a crash has left of a write is no ground to judge from.
+        if disk.is_dirty() {
+            return Ok(false);
+        }
+        stage.note(host, || format!("has a damaged disk: {damage:?}"));
+        let boot = Boot { id: BootId::new(1), entropy: 0, disk: disk.id() };
+        let folded = |disk: &Disk| {
+            let read = disk.read().ok()?;
+            Some((
+                read.last,
+                AnyNode::recover(&stage.case, host, boot, read).map(|node| node.durable_digest()),
+            ))
+        };
+        let before = folded(disk);
+        let hits_tail = damage.strike(disk, &mut cursor);
+        match folded(disk) {
+            None => Ok(true),
+            after if after == before && damage != Damage::Swapped => Ok(false),
+            _ if hits_tail => Ok(true),
+            after => Err(Violation::new(
+                Inv::JournalTail,
+                format!("{host}, {damage:?}: {before:?} became {after:?}"),
+            )),
+        }
     }
 
     /// A disk answers: what a process hears of its stored files, and its engine with it.

@@ -11,6 +11,8 @@ use crate::plans;
 use crate::streams::{Stream, Streams};
 
 const MS: u64 = 1_000_000;
+/// The key of a job that comes when faults have long stopped.
+pub const RESTED: &str = "rested";
 
 /// A job that a client will submit.
 #[derive(Clone, Debug)]
@@ -80,6 +82,13 @@ pub fn drawn(streams: Streams, layout: Layout, calm_from: u64) -> Vec<JobSpec> {
         specs.push(JobSpec { at: calm_from, key, plan, cancel_at: None });
     }
     specs
+}
+
+/// Some cases end with a job on a cluster at rest.
+pub fn rested(streams: Streams, calm_from: u64) -> Option<JobSpec> {
+    let mut cursor = streams.cursor(Stream::Client, 1 << 38);
+    let (at, plan) = (calm_from + 20_000 * MS, client_profile::small(&mut cursor));
+    cursor.chance(100_000).then(|| JobSpec { at, key: RESTED.to_owned(), plan, cancel_at: None })
 }
 
 /// What the client profile of the case makes of them.

@@ -193,7 +193,7 @@ fn run(case: Case, traced: bool) -> (CaseResult, World) {
         let what = text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
         world.on_panic(what);
     }
-    (world.verdict(), world)
+    (CaseResult::of(&world), world)
 }
 
 #[allow(clippy::disallowed_types, reason = "measures the simulator, never the simulated")]

@@ -323,7 +323,7 @@ fn calm_of(layout: Layout, cores: u16, seed: u64) -> Case {
     case.side_requests = Vec::new();
     case.faults = Vec::new();
     case.calm_from = u64::MAX;
-    case.clocks = vec![Clock { offset: SECOND, drift_ppm: 0, swerves: None }; layout.hosts().len()];
+    case.clocks = vec![Clock { offset: SECOND, ..Clock::default() }; layout.hosts().len()];
     case.lease = LeaseConfig::default();
     case.gate = GateConfig::new(HostIx::new(0).node_id(), Vec::new());
     let first = DatacenterIx::new(0).to_string();

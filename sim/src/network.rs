@@ -6,6 +6,7 @@
 //! hence lost. What was in flight when its sender died still arrives.
 
 mod reach;
+mod spell;
 mod traffic;
 pub(crate) mod versions;
 mod weather;
@@ -24,6 +25,7 @@ use crate::streams::{Stream, Streams};
 use crate::world::queue::{Event, Queue};
 
 pub use reach::Reach;
+pub use spell::Spell;
 pub use traffic::Sent;
 pub use weather::Weather;
 
@@ -141,6 +143,7 @@ pub struct Network {
     flights: Slab<Flight>,
     /// When processes are known to start again, in no order.
     restarts: Vec<(HostIx, u64)>,
+    spells: Vec<Spell>,
     weather: Weather,
     fired: Fired,
     mishaps: Vec<Mishap>,
@@ -175,6 +178,7 @@ impl Network {
             links: vec![Links::default(); places],
             flights: Slab::new(),
             restarts: Vec::new(),
+            spells: Vec::new(),
             weather,
             fired: Fired::default(),
             mishaps: Vec::new(),
@@ -193,12 +197,9 @@ impl Network {
         self.follow_cuts(now);
     }
 
-    /// What keeps its place on these links arrives no sooner than this true time.
-    pub fn clog(&mut self, until: u64, links: &[Link]) {
-        for (from, to) in links {
-            let link = self.wire(*from, *to);
-            link.last = link.last.max(until);
-        }
+    /// An adversary begins to hold messages back.
+    pub fn delay(&mut self, spell: Spell) {
+        self.spells.push(spell);
     }
 
     /// Takes one cut of each directed link back.
@@ -309,6 +310,8 @@ impl Network {
             }
         }
         let at = self.arrival(now, &flight, (entity, ordinal));
+        self.spells.retain(|spell| spell.lasts(now));
+        let at = self.spells.iter_mut().fold(at, |at, spell| spell.arrival(&flight, at));
         mishap.until = at;
         self.mishaps.extend((is_watched && at > now + w.delay_max).then_some(mishap));
         if s.draw(Stream::NetDup, entity, ordinal).chance(w.dup_ppm) {

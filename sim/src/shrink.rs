@@ -147,7 +147,7 @@ mod tests {
         let run = |case: Case| {
             let inv = if pauses(&case) && case.clients > 0 { Inv::JobOnce } else { Inv::Bounded };
             let failure = Some(Failure { violation: Violation::new(inv, ""), at: 0, host: None });
-            CaseResult { failure, ..World::new(case, false).verdict() }
+            CaseResult { failure, ..CaseResult::of(&World::new(case, false)) }
         };
         let least = shrink(Inv::JobOnce, |without| Case::drawn(seed, without), run);
         assert!(pauses(&least));

@@ -201,7 +201,7 @@ impl Sweep {
         self.examples.get(&class).into_iter().flatten().any(|(seed, hash)| {
             let mut world = World::new(Case::drawn(*seed, &without), false);
             world.run();
-            world.verdict().hash != *hash
+            CaseResult::of(&world).hash != *hash
         })
     }
 }

@@ -358,7 +358,7 @@ impl Election {
     }
 
     /// Ends whatever this node was beside a follower of nobody.
-    fn resign<C>(&mut self, cx: &mut Cx<'_>) -> News<C> {
+    pub(super) fn resign<C>(&mut self, cx: &mut Cx<'_>) -> News<C> {
         let mut events = Events::none();
         if self.leading().is_some_and(LeaderState::leads) {
             cx.count(Stat::StoodDown);

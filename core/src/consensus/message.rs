@@ -15,6 +15,7 @@
 //! | TransferNow | leader -> voter | that the leader's lease has ended for good | Vote to all |
 //! | Read | member -> leader | its boot: the record of that | ReadAt, if the leader has its lease |
 //! | ReadAt | leader -> member | everything committed before is at or below `index` | - |
+//! | Remind | leader -> member | nothing | - |
 //!
 //! Every message names its sender's term and leaves only when the record of that term is durable.
 
@@ -150,5 +151,11 @@ pub enum Body<C> {
         number: u64,
         /// Up to there.
         index: LogIndex,
+    },
+    /// Answers a `Rejected` that contradicts an `Appended` of this term. It may have been overtaken
+    /// on the way, or its disk has forgotten: only the member can tell.
+    Remind {
+        /// What it acknowledged.
+        matched: LogIndex,
     },
 }

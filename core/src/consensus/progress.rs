@@ -188,6 +188,13 @@ impl Progress {
         self.mode = Mode::Probe { asked: false };
     }
 
+    /// The member says that it lacks `prev`: it is told if it had acknowledged that.
+    pub(super) fn remind<C: Command>(&self, cx: &mut Cx<'_>, state: &State<C>, prev: LogIndex) {
+        if (LogIndex::new(1)..=self.matched).contains(&prev) {
+            state.envelope().send(cx, self.member, Body::<C>::Remind { matched: self.matched });
+        }
+    }
+
     fn may_send(&self, last: LogIndex, in_flight_max: usize) -> bool {
         match &self.mode {
             Mode::Probe { asked } => !asked,

@@ -29,7 +29,8 @@ use crate::stat::Stat;
 /// What a member does with its persistent state.
 #[derive(Clone, Debug)]
 pub(super) struct Raft<C> {
-    has_started: bool,
+    /// From the start on, unless its disk turns out to have forgotten something.
+    takes_part: bool,
     pub(super) election: Election,
     pub(super) durability: Durability,
     joining: Joining,
@@ -41,7 +42,7 @@ pub(super) struct Raft<C> {
 impl<C: Command> Raft<C> {
     pub(super) fn new() -> Self {
         Self {
-            has_started: false,
+            takes_part: false,
             election: Election::new(),
             durability: Durability::default(),
             joining: Joining::new(),
@@ -72,7 +73,10 @@ impl<C: Command> Raft<C> {
             }
             Input::Transfer => self.on_transfer(cx, state),
         }
-        if self.has_started {
+        if self.takes_part && self.submissions.are_forgotten(state) {
+            self.withdraw(cx);
+        }
+        if self.takes_part {
             self.advance(cx, state);
             self.durability.on_handled(cx, state.config(), state.committed_lsn());
         }
@@ -82,7 +86,7 @@ impl<C: Command> Raft<C> {
     }
 
     pub(super) fn next_wake(&self, state: &State<C>) -> Option<Wake> {
-        if !self.has_started {
+        if !self.takes_part {
             return None;
         }
         let wakes = [
@@ -110,7 +114,7 @@ impl<C: Command> Raft<C> {
     }
 
     fn on_start(&mut self, cx: &mut Cx<'_>, state: &mut State<C>) {
-        self.has_started = true;
+        self.takes_part = true;
         self.durability.on_start(cx.out.appended());
         if state.boot(cx) {
             self.news.extend(self.election.on_start(cx, state));
@@ -118,7 +122,7 @@ impl<C: Command> Raft<C> {
     }
 
     fn on_wake(&mut self, cx: &mut Cx<'_>, state: &mut State<C>) {
-        if !self.has_started {
+        if !self.takes_part {
             return;
         }
         self.durability.on_time(cx, state.config());
@@ -159,7 +163,7 @@ impl<C: Command> Raft<C> {
         from: NodeId,
         msg: GroupMessage<C>,
     ) {
-        if !self.has_started || !trust::is_believed(state, from, &msg) {
+        if !self.takes_part || !trust::is_believed(state, from, &msg) {
             return cx.count(Stat::MessageForeign);
         }
         if self.durability.pace() == Pace::Stalled {
@@ -221,6 +225,7 @@ impl<C: Command> Raft<C> {
             Body::Rejected { round, prev, hint } => {
                 if let Some(progress) = self.answered(cx, state, by, round) {
                     progress.on_rejected(prev, hint, state.log());
+                    progress.remind(cx, state, prev);
                 }
             }
             Body::Chunk { round, chunk } => {
@@ -231,6 +236,7 @@ impl<C: Command> Raft<C> {
                     progress.on_chunked(cx.now(), index, wanted);
                 }
             }
+            Body::Remind { matched } => self.on_remind(cx, state, by, matched),
             Body::TransferNow => news.extend(election.on_transfer_now(cx, state, by)),
             Body::Read { boot, number } => self.on_read_asked(cx, state, from, boot, number),
             Body::ReadAt { .. } if election.leader() != Some(from) => cx.count(Stat::MessageStale),
@@ -246,6 +252,27 @@ impl<C: Command> Raft<C> {
             return append::acknowledge(cx, state, round, at.index, true);
         }
         self.news.extend(append::on_chunk(cx, state, round, chunk));
+    }
+
+    /// Within its term a leader's entries never leave a member's log.
+    fn on_remind(&mut self, cx: &mut Cx<'_>, state: &State<C>, by: Speaker, matched: LogIndex) {
+        let is_led = by.term == state.term() && self.election.leader() == Some(by.member);
+        if is_led && state.log().last().index < matched {
+            self.withdraw(cx);
+        } else {
+            cx.count(Stat::MessageStale);
+        }
+    }
+
+    /// This disk has forgotten what it promised, so its word is worth nothing.
+    fn withdraw(&mut self, cx: &mut Cx<'_>) {
+        tracing::error!(
+            "the state folder lacks what this node has acknowledged: it is an older copy, or its \
+             disk lost writes. The node takes no part in its group: stop it, empty the folder \
+             and run `hyperscale cluster replace`"
+        );
+        self.takes_part = false;
+        self.news.extend(self.election.resign(cx));
     }
 
     /// A member asks the leader up to where it must have applied.

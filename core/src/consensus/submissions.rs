@@ -64,6 +64,12 @@ impl<C: Command> Submissions<C> {
         self.queue.len()
     }
 
+    /// Whether the log has a submission of this disk that the disk knows nothing of.
+    pub(super) fn are_forgotten(&self, state: &State<C>) -> bool {
+        let last = state.origins().get(&state.me().disk);
+        last.is_some_and(|last| *last >= (state.boots(), self.next_seq()))
+    }
+
     /// Nothing was sent to the leader that is now known.
     pub(super) fn on_leader(&mut self) {
         (self.sent, self.resend_at) = (0, None);

@@ -12,7 +12,7 @@
 //! | PreVoted, Voted | a voter that this candidate asks |
 //! | Appended, Rejected, Chunked | a member that this leader feeds |
 //! | Forward, Read | a member by the newest entry that names them |
-//! | `TransferNow`, `ReadAt` | the leader that is followed |
+//! | `TransferNow`, `ReadAt`, Remind | the leader that is followed |
 //!
 //! Terms are reached by elections, one at a time: one further ahead than a member can have missed
 //! is refused. Does not do: prove that a node is the one that it says it is.

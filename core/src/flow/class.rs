@@ -50,6 +50,7 @@ impl Class {
             | Message::Claim(_)
             | Message::NotOwner(_)
             | Message::Pressure(_)
+            | Message::Defer(_)
             | Message::Swim(_)
             | Message::SessionBeat(_)
             | Message::SessionAck(_) => Class::Control,

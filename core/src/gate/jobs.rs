@@ -12,6 +12,7 @@
 //!
 //! Invariant: owner-single. Does not do: sessions (`peers`), calls of clients (`clients`).
 
+use super::backpressure::Backpressure;
 use super::dispatch::{Dispatch, Said};
 use super::health::Health;
 use super::ledger::{Applied, GateLedger};
@@ -38,6 +39,7 @@ pub(super) struct Jobs {
     pub(super) queue: Queue,
     pub(super) dispatch: Dispatch,
     pub(super) reports: Reports,
+    pub(super) backpressure: Backpressure,
     /// What entries of this step were about.
     touched: Vec<JobId>,
 }
@@ -59,6 +61,7 @@ impl Jobs {
             queue: Queue::new(config.admission),
             dispatch: Dispatch::new(config),
             reports: Reports::default(),
+            backpressure: Backpressure::new(config),
             touched: Vec::new(),
         }
     }

@@ -28,6 +28,7 @@ use crate::limits::{JOBS_LIVE_MAX, KEYS_MAX, PLANS_LIVE_BYTES_MAX};
 use crate::plan::{Plan, StoredFile};
 use crate::report::{JobStatus, PartResult};
 use crate::time::WallTime;
+use crate::wire::encoded::Encoded;
 pub use applied::{Applied, Key};
 use jobs::JobTable;
 use sessions::SessionTable;
@@ -164,7 +165,7 @@ impl GateLedger {
                 })
             }
             GateCommand::EndPart { part, offer, end, result, .. } => {
-                self.end_part(*part, *offer, end, result.as_deref())
+                self.end_part(*part, *offer, end, result.as_ref())
             }
             GateCommand::EndJob { job, status, reason, thresholds, time, .. } => {
                 let ended = self.change(*job, Applied::JobEnded, |job| {
@@ -269,11 +270,11 @@ impl GateLedger {
         part: PartId,
         offer: LogIndex,
         end: &PartEnd,
-        result: Option<&PartResult>,
+        result: Option<&Encoded<PartResult>>,
     ) -> Applied {
         let parts = self.live().flat_map(|(_, job)| job.parts.iter());
         let held = parts.fold(0, |sum: usize, part| sum.saturating_add(part.result_bytes as usize));
-        let kept = result.and_then(|result| results::fitted(result, held));
+        let kept = result.and_then(|result| results::fitted(result.decoded()?, held));
         let end = match end {
             PartEnd::Reported if result.is_some() && kept.is_none() => {
                 PartEnd::Refused { reason: "the gates have no room for its result".to_owned() }

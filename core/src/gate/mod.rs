@@ -11,6 +11,7 @@
 //! | `dispatch`, `routing` | what those need next, and where their parts go |
 //! | `queue`, `health` | whose turn it is, and how every datacenter stands |
 //! | `reports`, `merge`, `stats` | what managers' reports mean, and what is shown of jobs |
+//! | `backpressure` | whether managers are to report less often |
 //! | `ledger`, `models`, `state` | what an entry changes |
 //! | `handlers` | whom a message concerns, and what names in calls stand for |
 //!
@@ -20,6 +21,7 @@
 //! while its session lasts, under the fence that gave it the job (owner-single). Sessions, owners,
 //! turns and the age of keys are the leader's: it proposes them.
 
+mod backpressure;
 mod clients;
 mod copies;
 mod dispatch;
@@ -152,6 +154,10 @@ impl Gate {
             Some(ToGate::Capacity(capacity)) => jobs.on_capacity(cx, replica, from, capacity),
             Some(ToGate::NotLeader(said)) => jobs.health.on_not_leader(cx, from, said),
             Some(ToGate::PartReport(report)) => {
+                let level = clients.level(cx.now());
+                if let Some(defer) = jobs.backpressure.answer(level, replica.ledger(), &report) {
+                    cx.out.send_volatile(from, defer);
+                }
                 if let Some(breach) = jobs.on_report(cx, replica, from, report) {
                     clients.cancellation.on_breach(cx, replica, breach);
                 }

@@ -36,8 +36,13 @@ pub fn file_name(upto: u64) -> String {
 
 /// Appends the snapshot file of `payload`, which covers the lsns up to `upto`, to `out`.
 pub fn write_snapshot(identity: &Identity, upto: u64, payload: &[u8], out: &mut Vec<u8>) {
-    let start = out.len();
-    out.reserve(HEADER_LEN.saturating_add(payload.len()));
+    out.extend(header(identity, upto, payload));
+    out.extend_from_slice(payload);
+}
+
+/// What stands before the payload in that file.
+pub fn header(identity: &Identity, upto: u64, payload: &[u8]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(HEADER_LEN);
     out.extend(MAGIC);
     out.extend(VERSION.to_le_bytes());
     out.extend([0, 0]);
@@ -46,9 +51,9 @@ pub fn write_snapshot(identity: &Identity, upto: u64, payload: &[u8], out: &mut 
         out.extend(word.to_le_bytes());
     }
     out.extend(crc32c(payload).to_le_bytes());
-    let crc = crc32c(out.get(start..).unwrap_or_default());
+    let crc = crc32c(&out);
     out.extend(crc.to_le_bytes());
-    out.extend_from_slice(payload);
+    out
 }
 
 /// Reads a snapshot file.

@@ -12,7 +12,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::ManagerLedger;
 use super::models::{Part, WorkflowKey};
+use super::uplink::Uplink;
 use crate::backoff::{Backoff, Jitter};
 use crate::ids::{BootId, NodeId, ShardId};
 use crate::machine::{Cx, Wake};
@@ -36,6 +38,8 @@ pub(super) enum Key {
     Ready(ShardId),
     /// A shard that failed may be given away again.
     Rest(ShardId),
+    /// It is the turn of a `Prepare`.
+    Turn(ShardId),
 }
 
 /// Workflows and shards that wait, and runs that get ready.
@@ -50,6 +54,7 @@ pub(super) struct Dispatch {
     /// Who gets the shard of a run that its worker gives away; room is promised.
     pub(super) successors: BTreeMap<ShardId, (NodeId, BootId)>,
     pub(super) failures: BTreeMap<(ShardId, NodeId), u32>,
+    uplink: Uplink,
     timers: Timers<Key>,
 }
 
@@ -113,9 +118,32 @@ impl Dispatch {
         self.timers.set(Key::Resend(shard), until);
     }
 
+    /// A run's worker is to be asked. Whether that is due now; else the run has
+    /// so much longer to become ready, if it `is_first` asked.
+    pub(super) fn take_turn(
+        &mut self,
+        now: Instant,
+        ledger: &ManagerLedger,
+        shard: ShardId,
+        is_first: bool,
+    ) -> bool {
+        let Some(part) = ledger.of_job(shard.job) else { return false };
+        let wait = self.uplink.book(now, WorkflowKey::of(shard), &part.plan);
+        if wait.is_zero() {
+            return true;
+        }
+        self.timers.cancel(&Key::Resend(shard));
+        self.timers.set(Key::Turn(shard), now.after(wait));
+        if let Some(until) = self.timers.deadline(&Key::Ready(shard)).filter(|_| is_first) {
+            self.timers.set(Key::Ready(shard), until.after(wait));
+        }
+        false
+    }
+
     /// A heartbeat lists the shard's run; `ready`: it can be confirmed.
     pub(super) fn on_listed(&mut self, shard: ShardId, ready: bool) {
         self.timers.cancel(&Key::Resend(shard));
+        self.timers.cancel(&Key::Turn(shard));
         if ready {
             self.timers.cancel(&Key::Ready(shard));
         }
@@ -150,6 +178,7 @@ impl Dispatch {
     /// The workflow ended or is being ended: nothing of it waits any more.
     pub(super) fn close_workflow(&mut self, key: WorkflowKey) {
         self.on_split(key);
+        self.uplink.forget(key);
         self.claimant.take_if(|claimant| *claimant == key);
         let range = key.shards();
         let in_range = |shard: &ShardId| range.contains(shard);
@@ -158,7 +187,12 @@ impl Dispatch {
         }
         let resting = self.timers.iter().filter_map(|(key, _)| match key {
             Key::Rest(shard) if in_range(shard) => Some(*key),
-            Key::Rest(_) | Key::Cores(_) | Key::Replace(_) | Key::Resend(_) | Key::Ready(_) => None,
+            Key::Rest(_)
+            | Key::Cores(_)
+            | Key::Replace(_)
+            | Key::Resend(_)
+            | Key::Ready(_)
+            | Key::Turn(_) => None,
         });
         for key in resting.collect::<Vec<_>>() {
             self.timers.cancel(&key);
@@ -185,6 +219,7 @@ impl Dispatch {
                 Key::Cores(_) => "a workflow waits for room",
                 Key::Replace(_) => "a shard waits for a worker",
                 Key::Resend(_) => "send prepare again",
+                Key::Turn(_) => "send prepare",
                 Key::Ready(_) => "a run is not ready",
                 Key::Rest(_) => "a shard is tried again",
             };
@@ -198,6 +233,7 @@ impl Dispatch {
             && self.given_up.is_empty()
             && self.successors.is_empty()
             && self.failures.is_empty()
+            && self.uplink.is_empty()
             && self.timers.is_empty()
     }
 }

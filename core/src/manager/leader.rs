@@ -129,6 +129,7 @@ impl Leader {
                 return;
             }
             ToManager::Probe(probe) => return self.on_probe(cx, log, seat, from, probe),
+            ToManager::Defer(said) => return sync.on_defer(cx, said),
             ToManager::Offer(offer) => {
                 let (home, is_draining) = (self.config.datacenter.as_str(), seat.is_draining);
                 gate::on_offer(cx, log, sync, Offered { from, offer, home, is_draining })

@@ -55,6 +55,7 @@ mod scheduling;
 mod stats;
 mod sync;
 mod timeouts;
+mod uplink;
 mod verdicts;
 mod windows;
 mod workflow_lifecycle;

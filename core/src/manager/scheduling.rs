@@ -238,7 +238,9 @@ impl Scheduling {
         };
         leases.open(RunId { shard, fence: log.group().fence(index) }, run, planned, share);
         self.await_ready(cx.now(), ledger, shard);
-        self.send_prepare(cx, log, leases, shard);
+        if self.dispatch.take_turn(cx.now(), ledger, shard, true) {
+            self.send_prepare(cx, log, leases, shard);
+        }
     }
 
     /// A run that was never confirmed has so long to become ready, and longer if its worker may
@@ -252,7 +254,8 @@ impl Scheduling {
         self.dispatch.await_ready(now, shard, (listed, ready.saturating_add(files)));
     }
 
-    fn send_prepare(&self, cx: &mut Cx<'_>, log: &Log, leases: &Leases, shard: ShardId) {
+    fn send_prepare(&mut self, cx: &mut Cx<'_>, log: &Log, leases: &Leases, shard: ShardId) {
+        self.dispatch.await_listing(shard, cx.now().after(self.config.resend_after));
         if !log.may_speak(cx.now()) {
             return;
         }
@@ -329,7 +332,12 @@ impl Scheduling {
         match key {
             Key::Resend(shard) => {
                 cx.count(Stat::Resent);
-                self.dispatch.await_listing(shard, cx.now().after(self.config.resend_after));
+                if self.dispatch.take_turn(cx.now(), log.ledger(), shard, false) {
+                    self.send_prepare(cx, log, leases, shard);
+                }
+                None
+            }
+            Key::Turn(shard) => {
                 self.send_prepare(cx, log, leases, shard);
                 None
             }

@@ -39,6 +39,8 @@ use crate::wire::{self, PartPhase, PartReport, PressureLevel, Report};
 const TOGETHER: Duration = Duration::from_millis(10);
 /// A part that runs is reported so often.
 const LIVE_EVERY: Duration = Duration::from_secs(1);
+/// A gate can put that off by so much.
+const DEFERRED_MAX: Duration = Duration::from_secs(2);
 /// A part that is accepted and not begun is reported so often.
 const ACCEPTED_EVERY: Duration = Duration::from_secs(5);
 
@@ -69,6 +71,8 @@ pub(super) struct PartReporter {
     ends: BTreeMap<ShardId, PlanTime>,
     timers: Timers<JobId>,
     tries: BTreeMap<JobId, u32>,
+    /// The newest report of a part that runs, while nothing but totals has changed since.
+    deferrable: BTreeMap<JobId, (u64, u64)>,
 }
 
 impl PartReporter {
@@ -85,6 +89,7 @@ impl PartReporter {
             ends,
             timers: Timers::new(),
             tries,
+            deferrable: BTreeMap::new(),
         }
     }
 
@@ -197,7 +202,24 @@ impl PartReporter {
             PartPhase::Accepted => self.timers.set(job, cx.now().after(ACCEPTED_EVERY)),
             PartPhase::Refused { .. } | PartPhase::Full => {}
         }
+        let is_running = matches!(phase, PartPhase::Running);
         self.send(cx, log, to, (part.id, part.fence), (phase, workflows));
+        self.deferrable.remove(&job);
+        if is_running && log.may_speak(cx.now()) {
+            self.deferrable.insert(job, (log.group().term().get(), self.counter));
+        }
+    }
+
+    /// A gate does not cope. Totals are cumulative: a later report has all that this one would.
+    pub(super) fn on_defer(&mut self, cx: &mut Cx<'_>, said: wire::Defer) {
+        let job = said.part.job;
+        let is_newest = self.deferrable.get(&job) == Some(&said.seq);
+        let Some(due) = self.timers.deadline(&job).filter(|_| is_newest) else {
+            return cx.count(Stat::MessageStale);
+        };
+        cx.count(Stat::ReportDeferred);
+        self.deferrable.remove(&job);
+        self.timers.set(job, due.after(said.by.min(DEFERRED_MAX)));
     }
 
     /// Answers a gate about a part that is not, or no longer, of this ledger.
@@ -317,6 +339,7 @@ impl PartReporter {
 
     /// Something is committed that the gate of the job's part is to hear.
     pub(super) fn on_changed(&mut self, now: Instant, job: JobId) {
+        self.deferrable.remove(&job);
         let soon = now.after(TOGETHER);
         if self.timers.deadline(&job).is_none_or(|at| at > soon) {
             self.timers.set(job, soon);
@@ -327,6 +350,7 @@ impl PartReporter {
     pub(super) fn close(&mut self, job: JobId) {
         self.gates.remove(&job);
         self.tries.remove(&job);
+        self.deferrable.remove(&job);
         self.timers.cancel(&job);
     }
 
@@ -348,6 +372,7 @@ impl PartReporter {
             && self.ends.is_empty()
             && self.timers.is_empty()
             && self.tries.is_empty()
+            && self.deferrable.is_empty()
     }
 }
 

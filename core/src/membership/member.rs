@@ -9,7 +9,7 @@ use crate::time::Instant;
 pub(super) struct Member {
     /// The claim that holds.
     pub(super) claim: Update,
-    /// Whether this life said something to this node.
+    /// Whether this life sent this node a message of SWIM.
     pub(super) is_reached: bool,
     /// When the node was last heard of directly.
     pub(super) heard: Instant,

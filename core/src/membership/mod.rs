@@ -294,7 +294,8 @@ impl Membership {
             }
             (_, None) => return,
         };
-        self.list.learn(cx, said, true);
+        self.list.learn(cx, said, false);
+        self.list.table.on_heard(now, node, said.boot);
         if let Some(member) = self.list.table.member_mut(node).filter(|_| life.is_some()) {
             member.beat = Some(now);
         }
@@ -303,11 +304,12 @@ impl Membership {
     }
 
     /// A node that speaks and stands badly, or that others take for an earlier life, is told so,
-    /// once a period.
+    /// once a period; an unconfirmed one is asked.
     fn tell_badly_standing(&mut self, cx: &mut Cx<'_>, node: NodeId) {
-        let Some(member) = self.list.table.member(node) else { return };
+        let Some(member) = self.list.table.member_mut(node) else { return };
         let due = member.told.is_none_or(|at| cx.now().since(at) >= self.config.period);
-        if due && member.must_be_told() {
+        if due && (member.must_be_told() || member.standing() == Standing::Unconfirmed) {
+            member.told = Some(cx.now());
             self.detector.reach_out(cx, &mut self.list, node);
         }
     }

@@ -4,7 +4,8 @@
 //! a node raises its incarnation above whatever is said of it or of an earlier life, so a new life
 //! beats the old one as soon as it hears of it. At the same incarnation DEAD holds against
 //! SUSPECT against ALIVE against UNCONFIRMED, so claims commute and tables converge. A life that
-//! was never reached from here is UNCONFIRMED, whatever others say of it.
+//! was never reached from here is UNCONFIRMED, whatever others say of it. Only SWIM's own
+//! messages reach one: a node of an older minor, or behind a firewall for datagrams, is not judged.
 //!
 //! Bound: `MEMBERS_MAX`; dead members make room first, then those that left, then the unconfirmed.
 //! Invariant: peer-confirmed.
@@ -16,7 +17,7 @@ use std::ops::Bound;
 use super::member::Member;
 use super::message::{Standing, Update};
 use super::roster::Roster;
-use crate::ids::NodeId;
+use crate::ids::{BootId, NodeId};
 use crate::limits::MEMBERS_MAX;
 use crate::time::Instant;
 
@@ -122,6 +123,18 @@ impl Table {
             self.move_to(said.node, Some(before), after);
         }
         Some(Learnt { before: Some(before), after, is_news, is_new_life })
+    }
+
+    /// A life has said something beside SWIM. If it is taken for dead, it may be one that cannot
+    /// refute that: it is unconfirmed until it does.
+    pub(super) fn on_heard(&mut self, now: Instant, node: NodeId, boot: BootId) {
+        let Some(member) = self.members.member_mut(node) else { return };
+        (member.heard, member.tried) = (now, None);
+        member.is_replaced = boot != member.claim.boot;
+        if member.standing() == Standing::Dead {
+            (member.is_reached, member.since) = (false, now);
+            self.move_to(node, Some(Standing::Dead), Standing::Unconfirmed);
+        }
     }
 
     fn learn_new(&mut self, now: Instant, said: Update, is_direct: bool) -> Option<Learnt> {

@@ -242,7 +242,13 @@ fn a_probe_goes_through_proxies_and_their_nacks_confirm_the_suspicion() {
 #[test]
 fn a_worker_whose_heartbeats_stop_is_dead_within_three_seconds() {
     let mut bench = Bench::new(&[]);
-    let life = Some((MemberRole::Worker, BootId::new(20)));
+    let (role, boot) = (MemberRole::Worker, BootId::new(20));
+    let (life, standing) = (Some((role, boot)), Standing::Alive);
+    bench.hear(
+        Update { node: OTHER, role, boot, incarnation: 0, standing, by: OTHER },
+        Kind::News,
+        &[],
+    );
     for _ in 0..20 {
         bench.give(Input::Heard { node: OTHER, life });
         bench.pass(500);
@@ -313,4 +319,14 @@ fn strangers_and_forgeries_change_nothing() {
     bench.give(Input::Received { from: OTHER, msg });
     assert_eq!(bench.membership.members().count(), 0);
     assert_eq!(bench.stats.count(Stat::MessageForeign), 3);
+}
+
+#[test]
+fn a_worker_that_beats_and_answers_no_datagram_is_never_doubted() {
+    let mut bench = Bench::new(&[]);
+    for _ in 0..5 {
+        bench.give(Input::Heard { node: OTHER, life: Some((MemberRole::Worker, BootId::new(20))) });
+        assert_eq!(bench.standing(), Some(Standing::Unconfirmed));
+        assert_eq!(bench.pass(4_000).0, []);
+    }
 }

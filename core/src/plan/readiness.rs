@@ -30,7 +30,8 @@ pub struct Outcome<'a> {
 
 impl Plan {
     /// Whether the `after` of a workflow have ended as its `when` requires. `outcome`: `None` while
-    /// nothing is known of one.
+    /// nothing is known of one. It waits for what they come after, too: one that was skipped or
+    /// cancelled may end before those, and `max_rps` and room are shared out as if none overlapped.
     pub fn readiness<'a>(
         &self,
         workflow: WorkflowIx,
@@ -38,15 +39,17 @@ impl Plan {
     ) -> Readiness {
         let planned = |ix: WorkflowIx| self.workflows.get(usize::from(ix.get()));
         let Some(waits) = planned(workflow) else { return Readiness::Waiting };
-        let (mut all_ended, mut any_failed) = (true, false);
+        if !self.have_ended(&waits.after, &outcome) {
+            return Readiness::Waiting;
+        }
+        let mut any_failed = false;
         for dependency in &waits.after {
             let Some(Outcome { status, failure }) = outcome(*dependency) else {
                 return Readiness::Waiting;
             };
-            all_ended &= status.is_terminal();
             any_failed |= failure.is_some()
                 || (waits.when == When::Failed && self.fell_short(*dependency, &outcome));
-            if waits.when == When::Ok && status.is_terminal() {
+            if waits.when == When::Ok {
                 let name = planned(*dependency).map_or("?", |planned| planned.name.as_str());
                 if let Some(why) = &failure {
                     return Readiness::Unmet(format!("{name} failed: {why}"));
@@ -55,13 +58,31 @@ impl Plan {
                 }
             }
         }
-        if !all_ended {
-            Readiness::Waiting
-        } else if waits.when == When::Failed && !any_failed && !waits.after.is_empty() {
+        if waits.when == When::Failed && !any_failed && !waits.after.is_empty() {
             Readiness::Unmet("nothing that it comes after has failed".to_owned())
         } else {
             Readiness::Ready
         }
+    }
+
+    /// Whether these have ended, and all that they come after.
+    fn have_ended<'a>(
+        &self,
+        workflows: &[WorkflowIx],
+        outcome: &impl Fn(WorkflowIx) -> Option<Outcome<'a>>,
+    ) -> bool {
+        let (mut traced, mut seen) = (workflows.to_vec(), BTreeSet::new());
+        while let Some(ix) = traced.pop() {
+            let Some(known) = outcome(ix).filter(|known| known.status.is_terminal()) else {
+                return false;
+            };
+            // What has completed had waited itself.
+            if known.status != WorkflowStatus::Completed && seen.insert(ix) {
+                let planned = self.workflows.get(usize::from(ix.get()));
+                traced.extend(planned.into_iter().flat_map(|planned| planned.after.iter()));
+            }
+        }
+        true
     }
 
     /// Whether a workflow has failed, or was left out because one before it had.

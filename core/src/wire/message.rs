@@ -22,6 +22,7 @@
 //! | Withdraw | gate -> manager | a committed gate entry | no more PartReport |
 //! | Schedule, Scale | gate -> manager | a committed gate entry | PartReport |
 //! | Files | gate -> manager -> worker | nothing | see `files` |
+//! | Defer | gate -> manager | nothing | - |
 
 mod capacity;
 mod file;
@@ -30,7 +31,7 @@ mod run;
 
 pub use capacity::{Capacity, Release, WorkerRoom};
 pub use file::FileMessage;
-pub use pressure::{Pressure, PressureLevel};
+pub use pressure::{Defer, Pressure, PressureLevel};
 pub use run::{
     Confirm, Final, Heartbeat, Parked, Prepare, Report, RunBeat, RunEnd, RunState, Verdict,
     VerdictKind,
@@ -119,6 +120,8 @@ messages! {
     Scale(Scale),
     /// About stored files.
     Files(FileMessage),
+    /// Report a part later.
+    Defer(Defer),
 }
 
 /// What a role takes, as an enum of its own: a new kind is no business of the other roles.
@@ -172,6 +175,7 @@ receivers! {
         Heartbeat(Heartbeat),
         Report(Report),
         Final(Final),
+        Defer(Defer),
     }
     /// What workers take.
     ToWorker {

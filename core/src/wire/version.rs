@@ -8,8 +8,8 @@
 //! do not stand for a message are damage. What both sides may rely on are the [`Features`] that
 //! both have.
 //!
-//! Entries of a group's log are no business of this module: all members read all of them, so a
-//! group's members are upgraded before anything new is submitted to it.
+//! Entries of a group's log are no business of this module: they have the journal's format,
+//! and members whose formats differ refuse each other when they greet.
 
 use super::codec::{self, CodecError};
 use super::{Message, v1_0};

@@ -29,10 +29,10 @@ use hyperscale_core::report::{
 use hyperscale_core::stats::{Lived, Recorder, StepTotals, Totals};
 use hyperscale_core::wire::frame::{FRAME_MAX, encode_frame};
 use hyperscale_core::wire::{
-    Begin, CancelPart, Capacity, Claim, Confirm, FileMessage, Final, Heartbeat, Message, NotLeader,
-    NotOwner, Offer, Parked, PartAck, PartPhase, PartReport, Prepare, Pressure, PressureLevel,
-    Probe, Release, Report, RunBeat, RunEnd, RunState, Scale, Schedule, Scheduled, SessionAck,
-    SessionBeat, Verdict, VerdictKind, Withdraw, WorkerRoom, codec,
+    Begin, CancelPart, Capacity, Claim, Confirm, Defer, FileMessage, Final, Heartbeat, Message,
+    NotLeader, NotOwner, Offer, Parked, PartAck, PartPhase, PartReport, Prepare, Pressure,
+    PressureLevel, Probe, Release, Report, RunBeat, RunEnd, RunState, Scale, Schedule, Scheduled,
+    SessionAck, SessionBeat, Verdict, VerdictKind, Withdraw, WorkerRoom, codec,
 };
 use proptest::prelude::*;
 
@@ -271,6 +271,7 @@ fn replicated() -> Vec<(&'static str, Message)> {
             "scale",
             Scale { part: part(), fence: fence(12), workflow: WorkflowIx::new(0), vus: 7 }.into(),
         ),
+        ("defer", Defer { part: part(), seq: (2, 9), by: Duration::from_secs(1) }.into()),
         ("part-report-full", part_report(PartPhase::Full).into()),
     ]
 }
@@ -346,6 +347,7 @@ fn grouped() -> Vec<(&'static str, Message)> {
         ("group-chunked", Body::Chunked { round, index, wanted: 131 }),
         ("group-transfer-now", Body::TransferNow),
         ("group-read", Body::Read { boot: 2, number: 4 }),
+        ("group-remind", Body::Remind { matched: index }),
         ("group-read-at", Body::ReadAt { boot: 2, number: 4, index }),
     ];
     let (group, from, to, term) = (GroupId::new(7), member(), DiskId::new(8), Term::new(2));
@@ -385,7 +387,8 @@ fn bodied<C>(body: &consensus::Body<C>) {
         | Body::Chunked { .. }
         | Body::TransferNow
         | Body::Read { .. }
-        | Body::ReadAt { .. } => {}
+        | Body::ReadAt { .. }
+        | Body::Remind { .. } => {}
     }
 }
 
@@ -415,6 +418,7 @@ fn sampled(message: &Message) {
         | Message::Withdraw(_)
         | Message::Schedule(_)
         | Message::Scale(_)
+        | Message::Defer(_)
         | Message::Probe(_)
         | Message::Files(_) => {}
     }

@@ -93,7 +93,7 @@ impl Disk {
             (None, Some(fresh)) => {
                 let text = serde_json::to_vec(&IdentityFile { owner, disk: fresh })
                     .map_err(|error| StoreError::io(dir)(error.into()))?;
-                write_whole(dir, IDENTITY, &text)?;
+                write_whole(dir, IDENTITY, &[&text])?;
                 fresh
             }
             (None, None) => return Err(unformed()),
@@ -277,11 +277,13 @@ fn settle(dir: &Path, last: u64) -> Result<(), StoreError> {
 }
 
 /// Writes a file so that it is there whole or not at all.
-pub(super) fn write_whole(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), StoreError> {
+pub(super) fn write_whole(dir: &Path, name: &str, pieces: &[&[u8]]) -> Result<(), StoreError> {
     let path: PathBuf = dir.join(name);
     let part = dir.join(format!("{name}.part"));
     let written = File::create(&part)
-        .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
+        .and_then(|mut file| {
+            pieces.iter().try_for_each(|piece| file.write_all(piece)).and_then(|()| file.sync_all())
+        })
         .and_then(|()| fs::rename(&part, &path));
     if written.is_err() {
         let _ = fs::remove_file(&part);

@@ -63,11 +63,13 @@ impl Snapshots {
     }
 
     fn write(&self, checkpoint: &Checkpoint) -> Result<(), StoreError> {
-        let (upto, mut bytes) = (checkpoint.upto.get(), Vec::new());
-        let payload = codec::encode(&checkpoint.snapshot, limits::SNAPSHOT_MAX)?;
-        snapshot::write_snapshot(&self.identity, upto, &payload, &mut bytes);
-        drop(payload);
-        write_whole(&self.dir, &snapshot::file_name(upto), &bytes)?;
+        // Room that is not touched costs nothing, and so much goes back to the system when it is
+        // freed. A buffer that grew would stay with the allocator, as would each of its sizes
+        // before.
+        let (upto, mut payload) = (checkpoint.upto.get(), Vec::with_capacity(limits::SNAPSHOT_MAX));
+        codec::encode_into(&checkpoint.snapshot, &mut payload, limits::SNAPSHOT_MAX)?;
+        let header = snapshot::header(&self.identity, upto, &payload);
+        write_whole(&self.dir, &snapshot::file_name(upto), &[&header, &payload])?;
         self.prune(checkpoint.sequence)
     }
 

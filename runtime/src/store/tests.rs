@@ -141,3 +141,13 @@ async fn a_snapshot_that_finds_no_room_leaves_nothing_behind_and_holds_up_no_rec
     let disk = Disk::open(dir.path(), owner(1), Expect::Formed).unwrap();
     assert_eq!((disk.recovered.records.len(), part.exists()), (2, false));
 }
+
+#[test]
+fn what_a_start_has_read_is_written_again_before_it_is_relied_on() {
+    let dir = tempfile::tempdir().unwrap();
+    write(dir.path(), 1, 3);
+    let segment = fs::File::open(last_segment(dir.path())).unwrap();
+    segment.set_modified(std::time::UNIX_EPOCH).unwrap();
+    write(dir.path(), 4, 4);
+    assert!(segment.metadata().unwrap().modified().unwrap() > std::time::UNIX_EPOCH);
+}

@@ -6,6 +6,7 @@
 use std::fmt;
 
 use hyperscale_core::ids::{BootId, ClusterId, DiskId, NodeId};
+use hyperscale_core::wire::codec::{self, CodecError};
 use hyperscale_core::wire::version::{Features, Version};
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +52,8 @@ pub struct Hello {
     pub environment: String,
     /// What it can do.
     pub features: Features,
+    /// The format of its log entries and snapshots; 0 of a build that does not say.
+    pub format: u16,
 }
 
 /// What goes over the wire first.
@@ -108,6 +111,14 @@ pub enum GreetingError {
         /// Our datacenter.
         ours: String,
     },
+    /// A member of the same group has entries and snapshots in another format.
+    #[error("its log has format {theirs}, this node's has {ours}: give a group one build")]
+    Format {
+        /// Its format.
+        theirs: u16,
+        /// Our format.
+        ours: u16,
+    },
     /// The peer says that it is this node.
     #[error("{node} is this node: two nodes have one number, or a node is its own peer")]
     Itself {
@@ -128,6 +139,13 @@ pub enum GreetingError {
     /// The peer did not greet in time or not in our protocol.
     #[error("no greeting: {0}")]
     Silent(String),
+}
+
+impl Greeting {
+    /// Reads one. Fields that an older build lacks are zero.
+    pub(super) fn decode(payload: &[u8]) -> Result<Self, CodecError> {
+        codec::decode_prefix(&[payload, &[0]].concat())
+    }
 }
 
 impl Hello {
@@ -159,6 +177,11 @@ impl Hello {
             let (theirs, ours) = (theirs.clone(), ours.clone());
             return Err(GreetingError::Datacenter { theirs, ours });
         }
+        // Nothing describes itself in an entry: one of another format may decode, as another
+        // command.
+        if peer.role == self.role && peer.format != self.format {
+            return Err(GreetingError::Format { theirs: peer.format, ours: self.format });
+        }
         if peer.node == self.node {
             return Err(GreetingError::Itself { node: peer.node });
         }
@@ -177,6 +200,7 @@ mod tests {
 
     fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
         Hello {
+            format: 1,
             cluster: ClusterId::new(cluster),
             role,
             node: NodeId::new(node),
@@ -211,6 +235,13 @@ mod tests {
         assert_eq!(refused(prod, None), expected);
         let gate = hello(1, RoleName::Gate, 20);
         assert_eq!(refused(gate, Some(21)), "node n20 answers where node n21 is configured");
+        let newer = |role| Hello { format: 2, ..hello(1, role, 11) };
+        let older = hello(1, RoleName::Manager, 10);
+        assert_eq!(
+            older.accept(&newer(RoleName::Manager), None),
+            Err(GreetingError::Format { theirs: 2, ours: 1 })
+        );
+        assert_eq!(older.accept(&newer(RoleName::Worker), None), Ok(()), "it has no log");
         let there = Hello { datacenter: Some("b".to_owned()), ..hello(1, RoleName::Manager, 11) };
         let expected = "a manager of \"b\" may not talk to a manager of \"a\"";
         assert_eq!(refused(there, None), expected);

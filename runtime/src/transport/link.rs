@@ -92,7 +92,7 @@ impl Link {
         let mut frames = FrameReader::new();
         let (peer, theirs) = loop {
             match frames.next_frame() {
-                Ok(Some(frame)) => match codec::decode_prefix(frame.payload) {
+                Ok(Some(frame)) => match Greeting::decode(frame.payload) {
                     Ok(Greeting::Hello(peer)) => break (peer, frame.minor),
                     Ok(Greeting::Refused { reason }) => return Err(GreetingError::Refused(reason)),
                     Err(error) => return Err(GreetingError::Silent(error.to_string())),
@@ -157,7 +157,7 @@ async fn receive(
         loop {
             let heard = match frames.next_frame() {
                 Ok(Some(frame)) if frame.class == CLASS_GREETING => {
-                    return match codec::decode_prefix(frame.payload) {
+                    return match Greeting::decode(frame.payload) {
                         Ok(Greeting::Refused { reason }) => {
                             format!("refused by the peer: {reason}")
                         }

@@ -43,7 +43,6 @@ pub(super) fn aged(mut case: Case, epochs: Option<u16>) -> Case {
         case.faults.extend(faults.into_iter().map(|(at, fault)| (from + at, fault)));
         case.calm_from += EPOCH_NS;
     }
-    case.clients += epochs * JOBS_PER_EPOCH;
     case.faults.sort_by_key(|(at, _)| *at);
     case
 }

@@ -146,7 +146,9 @@ impl SimClient {
         match &reply {
             Reply::Submitted { job, .. } => {
                 self.acknowledged.push(*job);
-                self.job = Some(*job);
+                // A copy of its question that outlived the key has made a job that it never
+                // follows.
+                self.job = self.client.job().or(Some(*job));
             }
             Reply::Status(view) if view.status.is_terminal() => self.terminal.push(view.status),
             Reply::Cancelling(job) => self.cancel = Some(Ok(*job)),

@@ -32,6 +32,8 @@ pub struct Shape {
     /// Iterations of its share, from its first item on, that it neither started nor dropped; known
     /// when it ends by itself.
     pub forgotten: u64,
+    /// The most iterations that were open at a time.
+    pub peak: u64,
 }
 
 /// What is left to do for one run.
@@ -136,6 +138,7 @@ impl Duty {
     /// A VU began an iteration that was due then.
     pub fn on_started(&mut self, slot: u32, due: PlanTime, at: PlanTime) {
         self.open += 1;
+        self.shape.peak = self.shape.peak.max(self.open);
         self.started += 1;
         if let Some(turns) = &mut self.turns {
             self.shape.astray += u64::from(!turns.begins(slot, at));

@@ -39,7 +39,7 @@ pub fn schedule(classes: &[Class], ground: Ground) -> Faults {
                 }
             }
             Class::Blackout => blackouts(ground, &mut list),
-            Class::Wipe | Class::Change => replacements(ground, *class, &mut list),
+            Class::Wipe | Class::Change | Class::Rot => replacements(ground, *class, &mut list),
             Class::Drain => drains(ground, &mut list),
             Class::Depose => depositions(ground, &mut list),
             Class::Amnesia => amnesias(ground, &mut list),
@@ -53,6 +53,11 @@ pub fn schedule(classes: &[Class], ground: Ground) -> Faults {
             | Class::SlowDisk
             | Class::Retune
             | Class::Clog
+            | Class::Reset
+            | Class::Narrow
+            | Class::Withhold
+            | Class::Lifo
+            | Class::Pct
             | Class::Starve
             | Class::Relapse
             | Class::Shutdown => wear::faults(ground, *class, &mut list),
@@ -132,7 +137,7 @@ fn replacements(ground: Ground, class: Class, list: &mut Faults) {
         }
         let entity = 1 << 35 | u64::from(group.0) << 8 | class as u64;
         let mut cursor = ground.streams.cursor(Stream::Crash, entity);
-        for _ in 0..cursor.within(0, 2) {
+        for _ in 0..cursor.within(0, 2) + u64::from(class == Class::Rot) {
             let at = cursor.within(2_000 * MS, ground.until);
             let host = members.at(cursor.draw().below(members.len() as u64));
             let down = cursor.within(20 * MS, ground.ttl);

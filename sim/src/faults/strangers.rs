@@ -55,6 +55,7 @@ fn body<C: Command>(from: Member, view: &GroupView, term: Term, bits: u64) -> Bo
         10 => Body::Read { boot, number },
         11 => Body::ReadAt { boot, number, index: LogIndex::new(0) },
         12 => Body::Join { replaces: Some(view.me.disk) },
+        13 => Body::Remind { matched: end.index },
         _ => {
             let payload = Payload::Membership(consensus::Membership::of_one(from));
             let entry = Entry { term, index: prev.index.next(), origin: None, payload };

@@ -3,7 +3,7 @@
 
 use super::shapes::MS;
 use super::{Class, Fault, Faults, Ground};
-use crate::ids::{HostIx, HostRange};
+use crate::ids::{HostIx, HostRange, Place};
 use crate::streams::{Cursor, Stream};
 
 /// The faults of one such class.
@@ -14,7 +14,9 @@ pub(super) fn faults(ground: Ground, class: Class, list: &mut Faults) {
     list.extend(match class {
         Class::HungDisk | Class::SlowDisk => spell.drags(),
         Class::Retune => [spell.exiles(), spell.restarts()].concat(),
-        Class::Clog => spell.clog(),
+        Class::Clog | Class::Narrow | Class::Lifo => spell.around_one(),
+        Class::Reset => spell.around_all(5, 300),
+        Class::Withhold | Class::Pct => spell.around_all(500, 5_000),
         Class::Starve => spell.starvation(),
         Class::Relapse => spell.relapses(),
         Class::Shutdown => spell.shutdown(),
@@ -77,7 +79,17 @@ impl Spell {
         list
     }
 
-    fn clog(&mut self) -> Faults {
+    /// All links, for between so many milliseconds.
+    fn around_all(&mut self, least: u64, most: u64) -> Faults {
+        let all = (0..self.ground.places).map(Place::new);
+        let links = all.clone().flat_map(|from| all.clone().map(move |to| (from, to)));
+        let (links, span) =
+            (links.filter(|(from, to)| from != to).collect(), self.span(least, most));
+        vec![(self.at, Fault::Cut { links, span, class: self.class })]
+    }
+
+    /// The links to one node.
+    fn around_one(&mut self) -> Faults {
         let all = self.ground.layout.hosts();
         let deaf = self.any(all.clone());
         let links = all.filter(|host| *host != deaf).map(|host| (host.into(), deaf.into()));

@@ -15,7 +15,7 @@ use crate::streams::{Stream, Streams};
 const MILLION: i128 = 1_000_000;
 
 /// Offset and drift of one node.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Clock {
     /// Local nanoseconds at true time zero, from the first instant that a clock may show.
     pub offset: u64,
@@ -23,6 +23,8 @@ pub struct Clock {
     pub drift_ppm: i32,
     /// From this true time on it is as much slower.
     pub swerves: Option<u64>,
+    /// At this true time it steps ahead by so much, which is how a suspension looks from inside.
+    pub step: (u64, u64),
 }
 
 impl Clock {
@@ -42,11 +44,17 @@ impl Clock {
         let (all, drift) = (i128::from(true_ns), i128::from(self.drift_ppm));
         let after = i128::from(self.swerves.map_or(0, |at| true_ns.saturating_sub(at)));
         let passed = (all * (MILLION + drift) - after * 2 * drift) / MILLION;
-        Instant::from_nanos((self.at_zero() + passed).max(0) as u64)
+        let step = if true_ns >= self.step.0 { self.step.1 } else { 0 };
+        Instant::from_nanos((self.at_zero() + passed).max(0) as u64 + step)
     }
 
     /// The first true time at which the clock shows at least `local`.
     pub fn true_at(self, local: Instant) -> u64 {
+        if let (at, by @ 1..) = self.step {
+            let even = Self { step: (0, 0), ..self };
+            let after = Self { offset: self.offset + by, ..even };
+            return even.true_at(local).min(after.true_at(local).max(at));
+        }
         let passed = i128::from(local.as_nanos()) - self.at_zero();
         let drift = i128::from(self.drift_ppm);
         let floor = match self.swerves.filter(|at| self.local(*at) < local) {
@@ -89,7 +97,15 @@ fn one(
         _ => within,
     };
     let swerves = on(Class::Swerve).then(|| cursor.within(1_000_000_000, 15_000_000_000));
-    Clock { offset: if on(Class::Offset) { offset } else { 1_000_000_000 }, drift_ppm, swerves }
+    let mut steps = streams.cursor(Stream::Clock, 1 << 33 | u64::from(host));
+    let step = (steps.within(1_000_000_000, 9_000_000_000), steps.within(1, 8_000_000_000));
+    let step = if on(Class::DriftBeyond) && steps.chance(100_000) { step } else { (0, 0) };
+    Clock {
+        offset: if on(Class::Offset) { offset } else { 1_000_000_000 },
+        drift_ppm,
+        swerves,
+        step,
+    }
 }
 
 #[cfg(test)]
@@ -99,7 +115,12 @@ mod tests {
     #[test]
     fn a_wake_is_never_early_and_at_most_two_nanoseconds_late() {
         for drift_ppm in [-200_000, -10_000, -1, 0, 1, 10_000, 200_000] {
-            let clock = Clock { offset: 12_345_678_901, drift_ppm, swerves: Some(1_000_003) };
+            let clock = Clock {
+                offset: 12_345_678_901,
+                drift_ppm,
+                swerves: Some(1_000_003),
+                step: (2_000_000_000, 50_000_000),
+            };
             for step in 0..1_000_u64 {
                 let wanted = Instant::from_nanos(
                     Instant::FIRST.as_nanos() + clock.offset + step * 7_777_777,

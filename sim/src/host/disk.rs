@@ -6,6 +6,10 @@
 //! a torn tail is cut off before anything is written; each boot opens a new segment. Reading back
 //! goes through the core's own recovery.
 
+mod damage;
+
+pub use damage::Damage;
+
 use hyperscale_core::ids::{DiskId, Lsn};
 use hyperscale_core::journal::segment::{self, File, Header, Identity};
 use hyperscale_core::journal::{Record, Recovered, Snapshot, recover, snapshot};
@@ -53,6 +57,8 @@ struct Segment {
     header: Header,
     bytes: Vec<u8>,
     synced: usize,
+    /// So many bytes were synced when the last record was written, which says so.
+    proven: usize,
     last_lsn: u64,
 }
 
@@ -70,6 +76,8 @@ pub struct Disk {
     identity: Identity,
     segments: Vec<Segment>,
     snapshots: Vec<(String, Vec<u8>)>,
+    /// The segment that was removed last.
+    removed: Option<Segment>,
     appended: u64,
     durable: u64,
     waiting: Option<(u64, Vec<u8>)>,
@@ -83,6 +91,7 @@ impl Disk {
             identity,
             segments: Vec::new(),
             snapshots: Vec::new(),
+            removed: None,
             appended: 0,
             durable: 0,
             waiting: None,
@@ -143,7 +152,7 @@ impl Disk {
         let segment = self.segments.last_mut().ok_or("the disk is not open")?;
         segment::write_record(&segment.header, lsn.get(), durable, &payload, &mut segment.bytes)
             .map_err(|e| e.to_string())?;
-        segment.last_lsn = lsn.get();
+        (segment.last_lsn, segment.proven) = (lsn.get(), segment.synced);
         self.appended = lsn.get();
         Ok(())
     }
@@ -179,7 +188,7 @@ impl Disk {
             self.durable = done.lsn;
             if let Some((upto, bytes)) = done.snapshot {
                 self.snapshots.push((snapshot::file_name(upto), bytes));
-                self.forget_covered(upto);
+                self.forget_covered();
             }
         }
         Lsn::new(self.durable)
@@ -229,25 +238,30 @@ impl Disk {
         let mut bytes = Vec::new();
         segment::write_header(&header, &mut bytes);
         let (synced, name) = (bytes.len(), segment::file_name(sequence));
-        self.segments.push(Segment { name, header, bytes, synced, last_lsn: first_lsn - 1 });
+        self.segments.push(Segment {
+            name,
+            header,
+            bytes,
+            synced,
+            proven: 0,
+            last_lsn: first_lsn - 1,
+        });
     }
 
-    /// After a checkpoint: a new segment if the current one is clean, then covered ones go, all but
-    /// the last.
-    fn forget_covered(&mut self, upto: u64) {
+    /// After a checkpoint: a new segment if the current one is clean, then those go that the older
+    /// of two snapshots covers, all but the last.
+    fn forget_covered(&mut self) {
         if self.appended == self.durable
             && let Some(last) = self.segments.last().filter(|s| s.last_lsn >= s.header.first_lsn)
         {
             self.begin_segment(last.header.sequence + 1, self.appended + 1);
         }
-        let count = self.segments.len();
-        let mut place = 0;
-        self.segments.retain(|s| {
-            place += 1;
-            place == count || s.last_lsn > upto
-        });
         let spare = self.snapshots.len().saturating_sub(2);
         self.snapshots.drain(..spare);
+        let oldest = &self.snapshots[0].0;
+        while self.segments.len() > 1 && snapshot::file_name(self.segments[0].last_lsn) <= *oldest {
+            self.removed = Some(self.segments.remove(0));
+        }
     }
 
     #[allow(clippy::type_complexity, reason = "private, read in two places")]

@@ -4,7 +4,7 @@ use std::vec::Drain;
 
 use hyperscale_core::effect::Effect;
 use hyperscale_core::gate::Gate;
-use hyperscale_core::ids::{Boot, LogIndex, Lsn};
+use hyperscale_core::ids::{Boot, LogIndex, Lsn, Term};
 use hyperscale_core::input::Input;
 use hyperscale_core::invariant::Violation;
 use hyperscale_core::journal::Recovered;
@@ -148,10 +148,15 @@ impl AnyNode {
 
     /// Whether it leads its group.
     pub fn leads(&self) -> bool {
+        self.leads_in().is_some()
+    }
+
+    /// The term in which it leads its group.
+    pub fn leads_in(&self) -> Option<Term> {
         match self {
-            Self::Gate(node) => node.role().group().leads(),
-            Self::Manager(node) => node.role().group().leads(),
-            Self::Worker(_) => false,
+            Self::Gate(node) => node.role().group().leads().then(|| node.role().group().term()),
+            Self::Manager(node) => node.role().group().leads().then(|| node.role().group().term()),
+            Self::Worker(_) => None,
         }
     }
 

@@ -66,15 +66,18 @@ fn disagreement_in(view: &View<'_>, group: Group) -> Option<String> {
 /// words.
 pub(super) fn astray(view: &View<'_>) -> Option<String> {
     let hosts = view.case.layout.hosts();
-    // A process of an older minor does not speak to members.
+    // A process of an older minor does not speak SWIM: only its leader is sure to hear of it.
     let speaks = |host: &HostIx| view.hosts[*host].status().minor >= VERSION.minor;
-    let hosts = hosts.filter(speaks);
-    hosts.clone().find_map(|host| {
+    hosts.clone().filter(speaks).find_map(|host| {
         let members = view.members(host)?;
         hosts.clone().filter(|peer| *peer != host).find_map(|peer| {
             let standing = members.standing(peer.node_id())?;
             let place = &view.hosts[peer];
             let is_wrong = match view.members(peer) {
+                Some(_) if !speaks(&peer) => {
+                    matches!(standing, Standing::Suspect | Standing::Dead)
+                        && view.node(host)?.leads()
+                }
                 Some(own) if own.me().standing == Standing::Left => false,
                 Some(_) => {
                     matches!(standing, Standing::Suspect | Standing::Dead | Standing::Left)

@@ -228,6 +228,13 @@ impl DagOrder {
         let Some((plan, workflow)) = workflow else {
             return broken(Self::INV, format!("{key:?} is not of an accepted plan"));
         };
+        let mut before = workflow.after.to_vec();
+        while let Some(ix) = before.pop() {
+            if !self.ended.contains_key(&(key.0, key.1, ix)) {
+                return broken(Self::INV, format!("{key:?} began, and {ix:?} before it goes on"));
+            }
+            before.extend(plan.workflows[usize::from(ix.get())].after.iter());
+        }
         // A datacenter that was silent is not waited for, and decides by itself.
         let is_whole = plan.datacenters.count() == 1;
         let decided = self.decided.get(&(key.1, key.2)).copied().unwrap_or(view.now);

@@ -44,6 +44,7 @@ mod lifecycle_legal;
 mod load_resumes;
 mod loss_declared;
 mod minority_refuses;
+mod model_agrees;
 mod network_held;
 mod no_resurrection;
 mod owner_single;

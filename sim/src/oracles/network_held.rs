@@ -1,4 +1,5 @@
-//! network-held: a gate takes no datacenter for dead that fell silent together with others.
+//! network-held: a gate takes no datacenter for dead that fell silent together with others, and
+//! every other one that is unreachable. No silence is shorter than what reached the gate allows.
 //!
 //! Watches how gates see datacenters after every step. Holds since when each gate is wrong, on its
 //! own clock, and how often it had stood still by then. Speaks once it is for longer than it takes
@@ -10,18 +11,21 @@ use hyperscale_core::gate::models::Standing;
 use hyperscale_core::health::HealthClass;
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::time::Instant;
+use hyperscale_core::wire::Message;
 
 use super::{Judgement, Oracle, View, broken};
-use crate::ids::HostIx;
+use crate::ids::{DatacenterIx, HostIx};
 
 #[derive(Debug, Default)]
 pub(super) struct NetworkHeld {
-    /// Since when each gate takes a datacenter for dead that it should not, on its own clock, and
+    /// Since when each gate is wrong about a datacenter, on its own clock, and
     /// how often it had stood still by then.
     wrong: BTreeMap<HostIx, (Instant, u32)>,
     /// Until when no datacenter can have been silent for long enough: a look takes long, and steps
     /// are many.
     quiet: BTreeMap<HostIx, Instant>,
+    /// When a datacenter last answered a gate, on its clock.
+    answered: BTreeMap<(HostIx, DatacenterIx), Instant>,
 }
 
 impl Oracle for NetworkHeld {
@@ -34,6 +38,21 @@ impl Oracle for NetworkHeld {
         Ok(())
     }
 
+    fn on_received(
+        &mut self,
+        view: &View<'_>,
+        host: HostIx,
+        from: HostIx,
+        msg: &Message,
+    ) -> Judgement {
+        if matches!(msg, Message::Capacity(_))
+            && let Some(datacenter) = view.case.layout.datacenter_of(from)
+        {
+            self.answered.insert((host, datacenter), view.local(host));
+        }
+        Ok(())
+    }
+
     fn on_stepped(&mut self, view: &View<'_>, host: HostIx) -> Judgement {
         let is_several = view.case.layout.datacenters().len() > 1;
         let Some(gate) = view.gate(host).filter(|_| is_several) else { return Ok(()) };
@@ -42,6 +61,12 @@ impl Oracle for NetworkHeld {
             return Ok(());
         }
         let standings = gate.standings(now);
+        for (datacenter, standing) in view.case.layout.datacenters().zip(&standings) {
+            let truly = self.answered.get(&(host, datacenter)).map(|at| now.since(*at));
+            if standing.silent.is_some_and(|silent| truly.is_none_or(|truly| silent < truly)) {
+                return broken(Self::INV, format!("{host} has {standing:?}, silent for {truly:?}"));
+            }
+        }
         let silences: Option<Vec<_>> = standings.iter().map(|one| one.silent).collect();
         if let Some(longest) = silences.and_then(|all| all.into_iter().max())
             && let Some(rest) = health.suspect_after.checked_sub(longest)
@@ -65,7 +90,11 @@ impl Oracle for NetworkHeld {
         let held: Vec<_> = known.iter().filter(silent).filter(is_held).collect();
         let gone = |s: &&&&Standing| age(s) > health.unreachable_after;
         view.judge(u64::from(held.iter().any(|s| gone(&s))));
-        let Some(dead) = held.iter().find(|s| s.class == HealthClass::Unhealthy) else {
+        let is_wrong = |s: &&&Standing| match s.class {
+            HealthClass::Unhealthy => silent(s) && is_held(s),
+            _ => gone(&s) && !is_held(s),
+        };
+        let Some(wrong) = known.iter().find(is_wrong) else {
             self.wrong.remove(&host);
             return Ok(());
         };
@@ -79,6 +108,6 @@ impl Oracle for NetworkHeld {
         if now.since(since) <= health.probe_every * 3 {
             return Ok(());
         }
-        broken(Self::INV, format!("{host} takes {dead:?} for dead of {standings:?}"))
+        broken(Self::INV, format!("{host} is wrong about {wrong:?} of {standings:?}"))
     }
 }

@@ -172,5 +172,6 @@ fn all() -> Vec<Seat> {
         Seat::of::<super::stop_obeyed::StopObeyed>(),
         Seat::of::<super::totals_saved::TotalsSaved>(),
         Seat::of::<super::keys_age::KeysAge>(),
+        Seat::of::<super::model_agrees::ModelAgrees>(),
     ]
 }

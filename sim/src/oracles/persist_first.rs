@@ -186,6 +186,7 @@ impl PersistFirst {
             Message::PartAck(_)
             | Message::Capacity(_)
             | Message::Pressure(_)
+            | Message::Defer(_)
             | Message::Probe(_)
             | Message::Gates(_)
             | Message::Managers(_)

@@ -1,5 +1,6 @@
 //! plan-ceiling: what was issued never exceeds what the plan has due, in total, at any instant, and
-//! in any window of a second; nor do the requests of a job exceed its `max_rps`.
+//! in any window of a second; nor do the requests of a job exceed its `max_rps`, or the VUs at work
+//! in all datacenters the plan's.
 //!
 //! Watches the ground truth of every workflow. Holds nothing. Speaks at the end.
 
@@ -31,6 +32,7 @@ impl Oracle for PlanCeiling {
                 let what = format!("{} of {planned} planned items issued", workflow.issued);
                 return broken(Self::INV, what);
             }
+            live_vus(view, workflow)?;
             if let Some(peak) = workflow.executor.peak_rate() {
                 self.arrivals(view, workflow, peak)?;
             }
@@ -113,9 +115,28 @@ impl PlanCeiling {
     }
 }
 
+/// Runs that had something open at one instant never had more VUs at work, each at its busiest,
+/// than the plan has. A simulated VU has one request open at most.
+fn live_vus(view: &View<'_>, workflow: &WorkflowTruth) -> Judgement {
+    let runs = view.truth.runs_of(workflow.job, workflow.workflow);
+    let spans: Vec<_> = runs.filter_map(|run| Some((run.issued_span?, run.shape.peak))).collect();
+    let (job, ix, planned) = (workflow.job, workflow.workflow, workflow.executor.vus());
+    for ((at, _), _) in &spans {
+        let open = spans.iter().filter(|((from, until), _)| (from..=until).contains(&at));
+        let live: u64 = open.map(|(_, peak)| peak).sum();
+        if live > u64::from(planned) {
+            return broken(
+                Inv::PlanCeiling,
+                format!("{job}/{ix}: {live} of {planned} VUs from {at} ns"),
+            );
+        }
+    }
+    Ok(())
+}
+
 /// How many arrivals an open loop has until then, as the area below its rate: computed from what
 /// the plan says, not by the code that issues.
-fn area_below(executor: &Executor, plan_ns: u64) -> f64 {
+pub(super) fn area_below(executor: &Executor, plan_ns: u64) -> f64 {
     let seconds = |span: std::time::Duration| span.as_secs_f64();
     let mut left = plan_ns as f64 / 1e9;
     match executor {

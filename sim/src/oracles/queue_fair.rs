@@ -2,29 +2,50 @@
 //! tenant goes first, and no tenant has its turn again and again while another waits.
 //!
 //! Watches the ledgers of gates as they apply their log. Holds the datacenters that each job asked
-//! for, and its highest priority. Speaks of every job that waits.
+//! for, its highest priority, and what a leader knew when it admitted one. Speaks of every job that
+//! waits.
 
 use std::collections::BTreeMap;
 
-use hyperscale_core::gate::GateLedger;
 use hyperscale_core::gate::models::Job;
-use hyperscale_core::ids::{JobId, LogIndex};
+use hyperscale_core::gate::{GateCommand, GateLedger};
+use hyperscale_core::ids::{JobId, LogIndex, Lsn, Term};
 use hyperscale_core::invariant::Inv;
+use hyperscale_core::journal::Record;
 use hyperscale_core::plan::{Datacenters, Priority};
 
-use super::{Judgement, Oracle, View, broken};
+use super::{GateEntry, Judgement, Oracle, View, broken};
 use crate::ids::HostIx;
-
-/// Entries that a leader of gates may have proposed before it saw another.
-const IN_FLIGHT: u64 = 100;
 
 #[derive(Debug, Default)]
 pub(super) struct QueueFair {
     wishes: BTreeMap<JobId, (Datacenters, u8)>,
+    /// For the entry that admits a job: the last one that was committed when it was proposed.
+    known: BTreeMap<LogIndex, LogIndex>,
+    /// The same of entries that may never be committed.
+    proposed: BTreeMap<(Term, LogIndex), LogIndex>,
 }
 
 impl Oracle for QueueFair {
     const INV: Inv = Inv::QueueFair;
+
+    fn on_appended(&mut self, view: &View<'_>, host: HostIx, _: Lsn, record: &Record) -> Judgement {
+        if let (Record::Gate(entry), Some(gate)) = (record, view.gate(host))
+            && matches!(entry.command(), Some(GateCommand::Admit { .. }))
+        {
+            self.proposed.entry((entry.term, entry.index)).or_insert(gate.group().committed());
+        }
+        Ok(())
+    }
+
+    fn on_gate_entry(&mut self, _: &View<'_>, entry: GateEntry<'_>) -> Judgement {
+        if let Record::Gate(entry) = &entry.chosen.record
+            && let Some(known) = self.proposed.get(&(entry.term, entry.index))
+        {
+            self.known.insert(entry.index, *known);
+        }
+        Ok(())
+    }
 
     fn on_applied(&mut self, view: &View<'_>, host: HostIx, _: LogIndex) -> Judgement {
         let Some(gate) = view.gate(host) else { return Ok(()) };
@@ -42,7 +63,7 @@ impl Oracle for QueueFair {
         }
         for (id, job) in ledger.waiting() {
             view.judge(1);
-            if let Some(detail) = self.overtaken(ledger, (id, job), most as usize) {
+            if let Some(detail) = self.overtaken(ledger, (id, job)) {
                 return broken(Self::INV, format!("{host}: {detail}"));
             }
         }
@@ -52,12 +73,7 @@ impl Oracle for QueueFair {
 
 impl QueueFair {
     /// Who went before a job that waits and should not have.
-    fn overtaken(
-        &self,
-        ledger: &GateLedger,
-        (id, job): (JobId, &Job),
-        most: usize,
-    ) -> Option<String> {
+    fn overtaken(&self, ledger: &GateLedger, (id, job): (JobId, &Job)) -> Option<String> {
         let (wanted, rank) = self.wishes.get(&id)?;
         // What had its turn before this one was turned back did not overtake it.
         let since = job.turned_back.unwrap_or(LogIndex::new(id.get()));
@@ -69,19 +85,17 @@ impl QueueFair {
             let wish = self.wishes.get(&other_id).filter(|(sites, _)| sites == wanted);
             let Some((turn, (_, others))) = other.admitted.zip(wish) else { continue };
             let is_later = if others == rank { other_id > id } else { others < rank };
-            // What was in flight when the job came back, or when one of a higher priority came.
-            let is_strict = others == rank && job.turned_back.is_none();
-            let since = if is_strict { since } else { LogIndex::new(since.get() + IN_FLIGHT) };
-            if other.tenant == job.tenant && is_later && turn > since {
+            // A leader cannot prefer what it has not seen.
+            let is_knowing = *self.known.get(&turn).unwrap_or(&turn) >= since;
+            if other.tenant == job.tenant && is_later && is_knowing {
                 return Some(format!("{other_id} went before {id} of the same tenant"));
             }
-            if other.tenant != job.tenant && turn > since {
+            if other.tenant != job.tenant && is_knowing {
                 *turns.entry(other.tenant.as_str()).or_default() += 1;
             }
         }
-        // What was in flight when the job came, one turn of each tenant, and one more for each turn
-        // that older jobs of the job's own tenant had.
-        let (tenant, count) = turns.into_iter().find(|(_, count)| *count > most + 1 + own)?;
+        // One turn of each tenant, and one more for each that older jobs of its own tenant had.
+        let (tenant, count) = turns.into_iter().find(|(_, count)| *count > 1 + own)?;
         Some(format!("{tenant} had {count} turns while {id} waited"))
     }
 }

@@ -54,6 +54,9 @@ impl Oracle for TotalsExact {
                 Ok(())
             }
             GateCommand::EndPart { part, offer, result: Some(result), .. } => {
+                let Some(result) = &result.decoded() else {
+                    return broken(Self::INV, format!("the result of {part:?} does not decode"));
+                };
                 let Some(datacenter) = self.offers.get(&(*part, *offer)).copied() else {
                     let what = format!("{part:?} has a result without an offer {offer:?}");
                     return broken(Self::INV, what);

@@ -136,8 +136,7 @@ fn case(topology: Topology) -> Case {
     case.side_requests = Vec::new();
     case.faults = Vec::new();
     case.calm_from = u64::MAX;
-    case.clocks =
-        vec![Clock { offset: 1_000_000_000, drift_ppm: 0, swerves: None }; topology.nodes().len()];
+    case.clocks = vec![Clock { offset: 1_000_000_000, ..Clock::default() }; topology.nodes().len()];
     case.lease = LeaseConfig { ttl: TTL, drift_ppm: DRIFT_PPM };
     case.manager.lease = case.lease;
     case.manager.replace_wait = REPLACE_WAIT;

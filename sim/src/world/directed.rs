@@ -102,7 +102,7 @@ impl Directed {
 
     /// A dead member gets an empty disk and starts in the place of the old one.
     pub fn replace_disk(&mut self, host: HostIx) {
-        self.world.wipe(host);
+        self.world.wipe(host, Class::Wipe);
         self.start(host);
     }
 

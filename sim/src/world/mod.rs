@@ -28,7 +28,7 @@ use hyperscale_core::wire::Message;
 
 use crate::case::Case;
 use crate::clients::Clients;
-use crate::faults::Fault;
+use crate::faults::{Class, Fault};
 use crate::host::Step;
 use crate::hosts::Hosts;
 use crate::ids::HostIx;
@@ -359,8 +359,13 @@ impl World {
         }
     }
 
-    /// The disk of a dead process is replaced.
-    fn wipe(&mut self, host: HostIx) {
+    /// The disk of a dead process is replaced, unless it is damaged and still good.
+    fn wipe(&mut self, host: HostIx, class: Class) {
+        self.stage.tally.replaced.push(class);
+        let damaged = (class == Class::Rot).then(|| self.hosts.damage(&mut self.stage, host));
+        if self.judge(host, damaged.unwrap_or(Ok(true))) != Some(true) {
+            return;
+        }
         let disk = self.hosts[host].disk();
         self.true_log.on_wiped(host, disk.id(), disk.durable());
         let replaced = self.hosts.replace_disk(host);
@@ -387,8 +392,7 @@ impl World {
             Fault::Replace { host, down, class } => {
                 if self.hosts[host].node().is_some() && self.hosts.can_lose(host, &self.true_log) {
                     self.crash(host, Some(down));
-                    self.stage.tally.replaced.push(class);
-                    self.wipe(host);
+                    self.wipe(host, class);
                 }
             }
             Fault::Pause { host, span } => self.hosts[host].pause(&mut self.stage, span),
@@ -490,10 +494,5 @@ impl World {
     /// The lines of the trace, if they were kept.
     pub fn lines(&self) -> &[TraceLine] {
         self.stage.trace.lines()
-    }
-
-    /// What came out.
-    pub fn verdict(&self) -> CaseResult {
-        CaseResult::of(self)
     }
 }

@@ -66,7 +66,7 @@ pub struct CaseResult {
 
 impl CaseResult {
     /// Read off a world as it stands.
-    pub(super) fn of(world: &World) -> Self {
+    pub fn of(world: &World) -> Self {
         let Stage { case, queue, trace, tally, edges } = &world.stage;
         let mut judged = world.panel.judged();
         judged.push((Inv::RecoverEqual, tally.recovery_checks));
@@ -112,8 +112,9 @@ impl CaseResult {
             | Class::Ring
             | Class::Flap
             | Class::Apart
+            | Class::Reset
             | Class::Depose => self.fired.cuts > 0 && self.tally.cuts.contains(&class),
-            Class::Wipe | Class::Change => self.tally.replaced.contains(&class),
+            Class::Wipe | Class::Change | Class::Rot => self.tally.replaced.contains(&class),
             Class::Drain | Class::Shutdown => self.tally.drains.0 > 0,
             Class::CrashGate
             | Class::CrashManager
@@ -127,7 +128,9 @@ impl CaseResult {
             Class::Pause | Class::Starve => self.tally.pauses > 0,
             Class::Offset | Class::Retune | Class::Swerve => self.tally.enabled.contains(&class),
             Class::HungDisk | Class::SlowDisk => self.tally.drags.contains(&class),
-            Class::Clog => self.tally.cuts.contains(&class),
+            Class::Clog | Class::Narrow | Class::Withhold | Class::Lifo | Class::Pct => {
+                self.tally.cuts.contains(&class)
+            }
             Class::Drift => self.clocks.0 && self.tally.enabled.contains(&Class::Drift),
             Class::DriftBeyond => self.clocks.1,
             Class::Torn => self.tally.torn > 0,

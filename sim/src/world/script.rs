@@ -2,10 +2,10 @@
 //! faults stop. Does not do: the faults (`World` routes them to whom they strike).
 
 use crate::case::Case;
-use crate::faults::{Class, Fault};
+use crate::faults::Fault;
 use crate::hosts::Hosts;
 use crate::ids::Place;
-use crate::network::Network;
+use crate::network::{Network, Spell};
 use crate::world::queue::{Event, Queue};
 
 use super::Stage;
@@ -60,8 +60,8 @@ impl Script {
             stage.tally.cuts.push(class);
             let what = || format!("{} for {} ms: {links:?}", class.id(), span / 1_000_000);
             stage.note(Place::NETWORK, what);
-            if class == Class::Clog {
-                return network.clog(stage.now() + span, &links);
+            if let Some(spell) = Spell::of(stage, class, &links, span) {
+                return network.delay(spell);
             }
             network.cut(stage.now(), &links);
             self.later(&mut stage.queue, span, Fault::Heal { links });

@@ -1,6 +1,8 @@
 //! What every part has at hand: the case, time with what it will bring, and where things are
 //! written down and counted. It is to the parts of the world what `Cx` is to the machines.
 
+use hyperscale_core::ids::Term;
+
 use crate::case::Case;
 use crate::ids::{HostIx, Place};
 use crate::streams::Streams;
@@ -48,9 +50,9 @@ impl Stage {
     }
 
     /// A node leads its group.
-    pub fn on_leads(&mut self, host: HostIx) {
+    pub fn on_leads(&mut self, host: HostIx, term: Term) {
         let Some(group) = self.case.layout.group_of(host) else { return };
-        if let Some(before) = self.tally.on_leads(group, host) {
+        if let Some(before) = self.tally.on_leads(group, host, term) {
             self.note(host, || format!("leads {group:?} after {before}"));
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hyperscale_core::consensus::Payload;
 use hyperscale_core::gate::GateCommand;
+use hyperscale_core::ids::Term;
 use hyperscale_core::journal::Record;
 
 use crate::case::Case;
@@ -78,7 +79,7 @@ pub struct Tally {
     /// Comparisons of folded and live state.
     pub recovery_checks: u64,
     /// Who led each group last.
-    leaders: BTreeMap<Group, HostIx>,
+    leaders: BTreeMap<Group, (Term, HostIx)>,
 }
 
 impl Tally {
@@ -88,8 +89,12 @@ impl Tally {
     }
 
     /// A node leads its group; gives who did before, if it was another.
-    pub fn on_leads(&mut self, group: Group, host: HostIx) -> Option<HostIx> {
-        let before = self.leaders.insert(group, host).filter(|before| *before != host)?;
+    pub fn on_leads(&mut self, group: Group, host: HostIx, term: Term) -> Option<HostIx> {
+        let newest = self.leaders.entry(group).or_insert((term, host));
+        let (_, before) = std::mem::replace(newest, (term, host).max(*newest));
+        if newest.1 == before {
+            return None;
+        }
         match group.datacenter() {
             None => self.failovers.0 += 1,
             Some(_) => self.failovers.1 += 1,

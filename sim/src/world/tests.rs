@@ -5,7 +5,7 @@ use crate::layout::Layout;
 fn verdict(case: Case, traced: bool) -> CaseResult {
     let mut world = World::new(case, traced);
     world.run();
-    world.verdict()
+    CaseResult::of(&world)
 }
 
 fn quiet(seed: u64) -> Case {
@@ -72,7 +72,7 @@ fn a_panic_is_the_stepping_nodes_failure() {
     let mut world = World::new(quiet(1), false);
     world.stage.trace.set_stepping(Some(HostIx::new(2)));
     world.on_panic("planted");
-    let failure = world.verdict().failure.expect("a failure");
+    let failure = CaseResult::of(&world).failure.expect("a failure");
     assert_eq!(failure.host, Some(HostIx::new(2)));
     assert!(failure.violation.detail.contains("planted"));
 }
@@ -84,7 +84,7 @@ fn several_datacenters_share_a_gate() {
         let layout = Layout::new(1, &[(1, 2), (1, 3)]);
         let mut world = World::new(Case::of_layout(seed, &[], layout), false);
         world.run();
-        let verdict = world.verdict();
+        let verdict = CaseResult::of(&world);
         assert!(verdict.is_ok(), "seed {seed}: {:?}", verdict.failure);
         for run in &world.truth.runs {
             assert!(layout.workers(run.datacenter).contains(&run.host));

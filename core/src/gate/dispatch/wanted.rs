@@ -11,6 +11,7 @@ use crate::ids::{JobId, PartId, PartIx, WorkflowIx};
 use crate::machine::Events;
 use crate::report::{PartResult, ThresholdOutcome};
 use crate::time::WallTime;
+use crate::wire::encoded::Encoded;
 use crate::wire::{Begin, CancelPart, Message, Offer, PartAck};
 
 /// What a job needs from outside.
@@ -135,6 +136,7 @@ pub(super) fn end_part(
 ) -> Option<GateCommand> {
     let job = committed.ledger.job(id.job)?;
     let (offer, owner) = (job.part(id.part)?.offer?, job.owner.fence);
+    let result = result.as_deref().map(Encoded::new);
     Some(GateCommand::EndPart { part: id, offer, end, result, owner })
 }
 

@@ -7,9 +7,9 @@ use crate::stats::fit;
 use crate::wire::codec;
 
 /// A result as it can be kept beside those that take so many bytes; `None` if there is no room.
-pub(super) fn fitted(result: &PartResult, held: usize) -> Option<PartResult> {
+pub(super) fn fitted(mut result: PartResult, held: usize) -> Option<PartResult> {
     let left = RESULTS_LIVE_BYTES_MAX.checked_sub(held)?;
-    let (mut result, mut cells) = (result.clone(), TOTALS_CELLS_MAX);
+    let mut cells = TOTALS_CELLS_MAX;
     while codec::length(&result) > left / 2 {
         if cells == 0 {
             return (codec::length(&result) <= left).then_some(result);

@@ -13,6 +13,7 @@ use crate::limits;
 use crate::plan::{Plan, StoredFile};
 use crate::report::{JobStatus, PartResult, ThresholdOutcome, Turn, clipped};
 use crate::time::WallTime;
+use crate::wire::encoded::Encoded;
 
 /// A command of the gate ledger. One that was overtaken by an earlier entry changes nothing.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -80,8 +81,8 @@ pub enum GateCommand {
         offer: LogIndex,
         /// How it ended.
         end: PartEnd,
-        /// Its result, if it reported one.
-        result: Option<Box<PartResult>>,
+        /// Its result, if it reported one: as bytes, by which logs are bounded.
+        result: Option<Encoded<PartResult>>,
         /// The entry that gave the job to the gate that decides this.
         owner: LogIndex,
     },

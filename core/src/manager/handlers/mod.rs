@@ -29,6 +29,7 @@ fn is_request(msg: &ToManager) -> bool {
         | ToManager::Probe(_)
         | ToManager::Schedule(_)
         | ToManager::Scale(_)
+        | ToManager::Defer(_)
         | ToManager::Claim(_) => true,
         ToManager::PartAck(_)
         | ToManager::Heartbeat(_)

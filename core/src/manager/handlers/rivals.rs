@@ -55,6 +55,7 @@ fn subject(msg: &ToManager) -> Option<(PartId, Fence)> {
         // A gate acknowledges only reports under a fence of its own group.
         ToManager::PartAck(_)
         | ToManager::Probe(_)
+        | ToManager::Defer(_)
         | ToManager::Heartbeat(_)
         | ToManager::Report(_)
         | ToManager::Final(_) => None,

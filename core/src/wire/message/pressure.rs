@@ -1,8 +1,10 @@
-//! How often runs report.
+//! How often runs and parts are reported.
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::BootId;
+use crate::ids::{BootId, PartId};
 use crate::wire::volatile::Volatile;
 
 /// Manager -> worker, with every heartbeat while the level lasts: how often runs are to report.
@@ -13,6 +15,18 @@ pub struct Pressure {
     pub boot: BootId,
     /// How much.
     pub level: PressureLevel,
+}
+
+/// Gate -> manager, in answer to a live report while the gate does not cope: the next one can wait.
+/// What is committed is told at once all the same.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Defer {
+    /// The part.
+    pub part: PartId,
+    /// The report that is answered; after a later one this says nothing.
+    pub seq: (u64, u64),
+    /// By how much longer than usual.
+    pub by: Duration,
 }
 
 /// How often runs report, from always to rarely.
@@ -42,3 +56,4 @@ impl PressureLevel {
 }
 
 impl Volatile for Pressure {}
+impl Volatile for Defer {}

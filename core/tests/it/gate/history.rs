@@ -22,6 +22,7 @@ use hyperscale_core::report::{JobStatus, Loss, LossKind, PartResult, Turn, Workf
 use hyperscale_core::stats::{Causes, ErrorClass, Histogram, Recorder, StepTotals, Totals};
 use hyperscale_core::time::WallTime;
 use hyperscale_core::wire::codec;
+use hyperscale_core::wire::encoded::Encoded;
 
 use serde::{Deserialize, Serialize};
 
@@ -88,7 +89,7 @@ impl Log {
     fn end_part(&mut self, part: PartId, result: &PartResult) {
         let job = self.ledger.job(part.job).unwrap();
         let (owner, offer) = (job.owner.fence, job.part(part.part).unwrap().offer.unwrap());
-        let result = Some(Box::new(result.clone()));
+        let result = Some(Encoded::new(result));
         let end = PartEnd::Reported;
         let ended = self.apply(GateCommand::EndPart { part, offer, end, result, owner });
         assert_eq!(ended, Applied::PartEnded(part.job));

@@ -1,10 +1,12 @@
 //! Files that are edited, power that is cut, gates that are formed anew.
 
+use std::collections::BTreeSet;
+
 use hyperscale_core::ids::{Fence, GroupId, JobId, PartId, RunId};
-use hyperscale_core::plan::{Plan, RequestStep, Step};
+use hyperscale_core::plan::{Plan, RequestStep, Step, When};
 use hyperscale_core::report::{LossKind, WorkflowStatus};
 use hyperscale_core::stat::Stat;
-use hyperscale_core::wire::{CancelPart, Claim, Offer, PartAck, PartPhase, VerdictKind};
+use hyperscale_core::wire::{CancelPart, Claim, Defer, Offer, PartAck, PartPhase, VerdictKind};
 
 use super::rig::*;
 
@@ -101,4 +103,53 @@ fn few_large_entries_lead_to_a_snapshot() {
         assert_eq!(rig.last_phase(), Some(PartPhase::Accepted));
     }
     assert_eq!(rig.checkpoints, 1);
+}
+
+#[test]
+fn the_shards_of_a_large_plan_are_prepared_in_turn() {
+    let mut large = plan(vec![workflow("a", arrivals(1_000_000, secs(60), 1_000))]);
+    let step = RequestStep::new("get", "GET", &"/a".repeat(1 << 19));
+    large.workflows[0].flow[0] = Step::Request(Box::new(step));
+    let (mut rig, mut hand) = (Rig::prompt(), Hand::new(1, 256));
+    rig.beat(&mut hand);
+    rig.offer(large);
+    rig.begin();
+    let (shards, mut asked) = (rig.count(Stat::ShardAssigned), BTreeSet::new());
+    assert!(shards > 20, "{shards}");
+    for _ in 0..shards {
+        let prepares = rig.prepares();
+        assert!(prepares.len() <= 4, "{} MB at once", prepares.len());
+        asked.extend(prepares.iter().map(|(_, prepare)| prepare.run));
+        rig.pass(millis(20));
+    }
+    assert_eq!(asked.len() as u64, shards);
+}
+
+#[test]
+fn a_gate_puts_off_one_live_report_and_nothing_that_is_committed() {
+    let (mut rig, mut hands, _) = running();
+    rig.pass(millis(20));
+    rig.hear(GATE, Claim { part: PART, fence: gate_fence(3) });
+    let seq = rig.reports().pop().unwrap().seq;
+    (0..2).for_each(|_| rig.hear(GATE, Defer { part: PART, seq, by: secs(2) }));
+    rig.pass(millis(2_500));
+    assert_eq!((rig.reports().len(), rig.count(Stat::ReportDeferred)), (0, 1));
+    rig.beat(&mut hands[0]);
+    rig.pass(millis(600));
+    let seq = rig.reports().pop().unwrap().seq;
+    rig.hear(GATE, Defer { part: PART, seq, by: secs(2) });
+    rig.cancel(None);
+    assert_eq!(rig.last_phase(), Some(PartPhase::Cancelling));
+}
+
+#[test]
+fn what_always_runs_waits_for_what_came_before_a_cancelled_workflow() {
+    let one = |name| workflow(name, arrivals(100, secs(60), 10));
+    let chain =
+        vec![one("a"), after(one("b"), &[0], When::Ok), after(one("c"), &[1], When::Always)];
+    let (mut rig, mut hands) = (Rig::prompt(), [Hand::new(1, 2)]);
+    rig.run(plan(chain), &mut hands);
+    rig.cancel(Some(1));
+    rig.live(secs(2), &mut hands);
+    assert_eq!(rig.count(Stat::ShardAssigned), 1);
 }

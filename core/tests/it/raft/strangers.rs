@@ -104,6 +104,7 @@ fn no_message_of_a_stranger_changes_anything_or_is_answered() {
     let boot = cluster.group(candidate).boots();
     let bodies = [
         ("read", Body::Read { boot, number }),
+        ("remind", Body::Remind { matched: index }),
         ("read-at", Body::ReadAt { boot, number, index }),
         ("join", Body::Join { replaces: Some(DiskId::new(leader * 10)) }),
         ("forward", Body::Forward { boot: 1, first: 1, commands }),

@@ -121,3 +121,41 @@ fn a_voter_stays_until_the_disk_that_replaces_it_has_caught_up() {
     let members = cluster.group(4).membership();
     assert!(members.is_voter(DiskId::new(41)) && !members.is_voter(DiskId::new(10)));
 }
+
+/// A follower's disk is copied, something is committed, and the follower starts from the copy.
+fn restored(commit: impl Fn(&mut Cluster, u64, u64)) -> (Cluster, u64) {
+    let (mut cluster, leader) = led(Cluster::new(6, 3, 3));
+    let [node, _] = cluster.others(leader);
+    let copy = cluster.hosts[&node].disk.clone();
+    commit(&mut cluster, leader, node);
+    cluster.run(S);
+    cluster.crash(node, 0);
+    cluster.hosts.get_mut(&node).unwrap().disk = copy;
+    (cluster, node)
+}
+
+#[test]
+fn a_member_that_lacks_what_it_acknowledged_withdraws() {
+    let (mut cluster, node) = restored(|cluster, leader, _| _ = cluster.propose(leader));
+    cluster.boot(node);
+    cluster.run(S);
+    cluster.crash(cluster.leader().unwrap(), 0);
+    cluster.run(5 * S);
+    assert_eq!(cluster.leader(), None, "it has no vote to give");
+}
+
+#[test]
+fn a_member_that_finds_a_boot_of_its_own_that_it_never_had_withdraws() {
+    let (mut cluster, node) = restored(|cluster, _, node| {
+        cluster.crash(node, 0);
+        cluster.boot(node);
+        cluster.submit(node);
+    });
+    let first = cluster.leader().unwrap();
+    cluster.crash(first, 0);
+    cluster.boot(first);
+    cluster.elect();
+    cluster.boot(node);
+    cluster.run(2 * S);
+    assert_eq!(cluster.group(node).leader(), None);
+}

@@ -10,6 +10,7 @@ use crate::transport::RoleName;
 
 fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
     Hello {
+        format: 1,
         cluster: ClusterId::new(cluster),
         role,
         node: NodeId::new(node),

@@ -8,6 +8,7 @@ const WAIT: Duration = Duration::from_secs(20);
 
 fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
     Hello {
+        format: 1,
         cluster: ClusterId::new(cluster),
         role,
         node: NodeId::new(node),
