@@ -110,7 +110,14 @@ pub fn failed(
         let _ = writeln!(text, "repeat   {again}{about}");
     }
     let _ = writeln!(text, "faults, and the first and last of each kind of event about it:");
-    let near = subjects.story(layout, lines);
+    let mut near = subjects.story(layout, lines);
+    // Where runs are named, other runs of their shards would push them off the card.
+    let named: Vec<&str> = fences(&failure.violation.detail).collect();
+    near.retain(|line| {
+        named.is_empty()
+            || !line.text.contains('#')
+            || fences(&line.text).any(|one| named.contains(&one))
+    });
     for line in near.iter().skip(near.len().saturating_sub(LINES)) {
         let short: String = line.text.chars().take(LINE_CHARS).collect();
         let name = name(layout, line.place);
@@ -133,4 +140,9 @@ pub fn layout(layout: &Layout) -> String {
 /// A true time in seconds, for people.
 pub fn seconds(ns: u64) -> f64 {
     ns as f64 / 1e9
+}
+
+/// The fences of the runs that a text names.
+fn fences(text: &str) -> impl Iterator<Item = &str> {
+    text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_alphanumeric()).next())
 }

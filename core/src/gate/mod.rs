@@ -225,7 +225,7 @@ impl Gate {
             Event::Readable { ticket } => clients.on_readable(cx, replica, peers, jobs, ticket),
             Event::Installed { before } => {
                 jobs.on_installed(cx, &before, replica.ledger());
-                clients.on_installed(cx, replica.ledger());
+                clients.on_installed(cx);
             }
             Event::Applied { index, command, outcome, seq } => {
                 let entry = Entry { index, command: &command, outcome, seq };

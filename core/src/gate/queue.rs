@@ -193,6 +193,8 @@ impl Queue {
             return turns;
         }
         let (mut looked, mut is_due) = (BTreeSet::new(), true);
+        // Nothing is kept of a datacenter that is not full, as one without workers is not.
+        let mut waited_for = Vec::new();
         while std::mem::take(&mut is_due) {
             for id in self.order(now, ledger, &sites) {
                 let plan = ledger.job(id).and_then(|job| job.plan.as_deref());
@@ -200,7 +202,8 @@ impl Queue {
                 if left == 0 {
                     return turns;
                 }
-                if self.is_held(now, id, plan, &sites) {
+                if self.is_held(now, id, plan, &sites) || waited_for.contains(&&plan.datacenters) {
+                    waited_for.push(&plan.datacenters);
                     let kept = sites.iter().filter(|site| site.kept).count();
                     self.overtaken(cx, id, plan, &mut sites);
                     // Whom that holds up, too, takes no turn from the next of its tenant.

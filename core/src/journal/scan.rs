@@ -100,8 +100,12 @@ impl<'a> Scan<'a> {
         parsed: Result<Header, Fault>,
     ) -> Result<Header, JournalError> {
         let header = parsed.map_err(|fault| fault.at(file.name, 0))?;
+        let named = file.name.split('.').next().and_then(|stem| stem.parse().ok());
         let fault = if header.identity != *identity {
             Fault::Identity { found: header.identity, expected: *identity }
+        } else if let Some(expected) = named.filter(|named| *named != header.sequence) {
+            // Under the header of an earlier segment all records of this one would pass for torn.
+            Fault::Sequence { found: header.sequence, expected }
         } else if self.first_lsn.is_none() {
             self.first_lsn = Some(header.first_lsn);
             self.next_lsn = header.first_lsn;

@@ -73,14 +73,21 @@ pub(super) fn capacity(now: Instant, log: &Log, fleet: &Fleet<'_>, probe: Probe)
     }
 }
 
-/// Whether a part has to wait until others have ended.
-pub(super) fn is_full_for(log: &Log, fleet: &Fleet<'_>, part: PartId, plan: &Plan) -> bool {
+/// Whether a part has to wait until others have ended. `coming`: room for parts that are being
+/// accepted.
+pub(super) fn is_full_for(
+    log: &Log,
+    fleet: &Fleet<'_>,
+    part: PartId,
+    plan: &Plan,
+    coming: u32,
+) -> bool {
     let others = |known: &Part| known.id.job != part.job && !known.is_ended();
     let (size, _) = fleet.workers.sums();
     if size > 0 && plan.is_exclusive() && is_settling(log, part.job) {
         return true;
     }
-    if size == 0 || !fleet.ledger.parts().any(others) {
+    if size == 0 || coming == 0 && !fleet.ledger.parts().any(others) {
         return false;
     }
     let room = room(fleet);
@@ -88,7 +95,7 @@ pub(super) fn is_full_for(log: &Log, fleet: &Fleet<'_>, part: PartId, plan: &Pla
     if plan.is_exclusive() {
         return wanted.max(fleet.workers.largest()) > room.idle();
     }
-    wanted > room.free()
+    wanted.saturating_add(coming) > room.free()
 }
 
 /// Whether another part is about to be given its first workers: which will be idle then is not

@@ -11,6 +11,7 @@
 //!
 //! Does not do: deciding. What a part needs next is `progress`'s.
 
+use super::accepting::Accepting;
 use super::capacity::{capacity, is_full_for};
 use super::deadlines::Deadlines;
 use super::handlers::gate::{self, Offered, Then};
@@ -42,6 +43,7 @@ pub(super) struct Leader {
     pub(super) runs: Runs,
     sync: PartReporter,
     deadlines: Deadlines,
+    accepting: Accepting,
 }
 
 impl Leader {
@@ -52,6 +54,7 @@ impl Leader {
             runs: Runs::new(config),
             sync: PartReporter::new(config),
             deadlines: Deadlines::new(config),
+            accepting: Accepting::default(),
         }
     }
 
@@ -179,10 +182,11 @@ impl Leader {
             Then::Accept { part, gate, fence, plan } => {
                 let around = self.runs.around(seat.members);
                 let fleet = self.runs.scheduling.fleet(log.ledger(), around);
-                if is_full_for(log, &fleet, part, &plan) {
+                if is_full_for(log, &fleet, part, &plan, self.accepting.beside(log, part.job)) {
                     cx.count(Stat::PartTurnedBack);
                     self.sync.answer(cx, log, gate, (part, fence), PartPhase::Full);
                 } else {
+                    self.accepting.add(&fleet, part, &plan);
                     log.propose(cx, ManagerCommand::Accept { part, gate, fence, plan });
                 }
             }

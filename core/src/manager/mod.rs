@@ -26,6 +26,7 @@
 //!
 //! Does not do: elections and replication (`consensus`), snapshots (`replica`), discovery.
 
+mod accepting;
 mod capacity;
 mod ceilings;
 mod deadlines;

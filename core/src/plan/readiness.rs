@@ -39,7 +39,7 @@ impl Plan {
     ) -> Readiness {
         let planned = |ix: WorkflowIx| self.workflows.get(usize::from(ix.get()));
         let Some(waits) = planned(workflow) else { return Readiness::Waiting };
-        if !self.have_ended(&waits.after, &outcome) {
+        if !have_ended(self, &waits.after, &outcome) {
             return Readiness::Waiting;
         }
         let mut any_failed = false;
@@ -63,26 +63,6 @@ impl Plan {
         } else {
             Readiness::Ready
         }
-    }
-
-    /// Whether these have ended, and all that they come after.
-    fn have_ended<'a>(
-        &self,
-        workflows: &[WorkflowIx],
-        outcome: &impl Fn(WorkflowIx) -> Option<Outcome<'a>>,
-    ) -> bool {
-        let (mut traced, mut seen) = (workflows.to_vec(), BTreeSet::new());
-        while let Some(ix) = traced.pop() {
-            let Some(known) = outcome(ix).filter(|known| known.status.is_terminal()) else {
-                return false;
-            };
-            // What has completed had waited itself.
-            if known.status != WorkflowStatus::Completed && seen.insert(ix) {
-                let planned = self.workflows.get(usize::from(ix.get()));
-                traced.extend(planned.into_iter().flat_map(|planned| planned.after.iter()));
-            }
-        }
-        true
     }
 
     /// Whether a workflow has failed, or was left out because one before it had.
@@ -112,4 +92,24 @@ impl Plan {
         let planned = self.workflows.get(usize::from(workflow.get()));
         self.datacenters.count() > 1 && planned.is_some_and(|planned| !planned.after.is_empty())
     }
+}
+
+/// Whether these have ended, and all that they come after.
+fn have_ended<'a>(
+    plan: &Plan,
+    workflows: &[WorkflowIx],
+    outcome: &impl Fn(WorkflowIx) -> Option<Outcome<'a>>,
+) -> bool {
+    let (mut traced, mut seen) = (workflows.to_vec(), BTreeSet::new());
+    while let Some(ix) = traced.pop() {
+        let Some(known) = outcome(ix).filter(|known| known.status.is_terminal()) else {
+            return false;
+        };
+        // What has completed had waited itplan.
+        if known.status != WorkflowStatus::Completed && seen.insert(ix) {
+            let planned = plan.workflows.get(usize::from(ix.get()));
+            traced.extend(planned.into_iter().flat_map(|planned| planned.after.iter()));
+        }
+    }
+    true
 }

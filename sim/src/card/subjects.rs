@@ -84,8 +84,17 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 /// Whether it tells what was done to a node or to the network, or who leads.
 fn is_fault(line: &TraceLine) -> bool {
-    let starts =
-        ["dies", "boots", "stands still", "goes on", "loses", "leads", "is asked", "waits"];
+    let starts = [
+        "dies",
+        "boots",
+        "stands still",
+        "goes on",
+        "loses",
+        "has a damaged",
+        "leads",
+        "is asked",
+        "waits",
+    ];
     line.place == crate::ids::Place::NETWORK || starts.iter().any(|of| line.text.starts_with(of))
 }
 

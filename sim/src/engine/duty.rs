@@ -284,7 +284,7 @@ mod tests {
         duty.look(at(0), 0, (false, 0));
         duty.on_ended(0);
         duty.look(at(50), 50 * MS, (false, 0));
-        assert_eq!(duty.shape(), Shape::default());
+        assert_eq!(duty.shape(), Shape { peak: 1, ..Shape::default() });
         duty.look(at(100), 100 * MS, (false, 0));
         assert_eq!(duty.shape().idle, 1);
     }
@@ -300,7 +300,7 @@ mod tests {
         duty.on_started(0, at(200), at(202));
         duty.on_ended(0);
         duty.look(at(202), 202 * MS, (false, 1));
-        assert_eq!(duty.shape(), Shape::default());
+        assert_eq!(duty.shape(), Shape { peak: 1, ..Shape::default() });
         duty.look(at(300), 300 * MS, (false, 2));
         assert_eq!(duty.shape().unexcused, 1);
     }

@@ -20,10 +20,8 @@ pub fn schedule(classes: &[Class], ground: Ground) -> Faults {
             }
             Class::CrashManager => {
                 for datacenter in ground.layout.datacenters() {
-                    let managers = ground.layout.managers(datacenter);
-                    deaths(ground, *class, managers, &mut list);
-                    let group = Group::of_datacenter(datacenter);
-                    leader_crashes(ground, *class, group, &mut list);
+                    deaths(ground, *class, ground.layout.managers(datacenter), &mut list);
+                    leader_crashes(ground, *class, Group::of_datacenter(datacenter), &mut list);
                 }
             }
             Class::CrashWorker => {

@@ -66,12 +66,12 @@ fn on_result(
                 // Before a stripe's very first arrival there was nothing to miss.
                 let first = if run.first_item == 0 { Duration::ZERO } else { due };
                 let until = plan_ms(until.saturating_sub(started)).min(cut_ms);
-                // Few arrivals over many shards: nothing of its stripe is due after its last,
-                // which it issued or counted as dropped.
+                // Few arrivals: nothing is due between its last, which it issued or counted as
+                // dropped, and the next of its stripe.
                 let planned = truth.executor.planned_duration();
                 let due = |item| schedule.due(run.stripe.global(item)).elapsed();
-                let is_served = run.end.is_some_and(|end| due(end.next) >= planned);
-                let until = if is_served { planned.as_millis() as u64 } else { until };
+                let served = run.end.map_or(Duration::ZERO, |end| due(end.next).min(planned));
+                let until = until.clamp(served.as_millis() as u64, planned.as_millis() as u64);
                 until.saturating_sub(first.as_millis() as u64)
             }
             // The first run of a shard answers for it from the start, another from its

@@ -63,7 +63,10 @@ impl Oracle for NetworkHeld {
         let standings = gate.standings(now);
         for (datacenter, standing) in view.case.layout.datacenters().zip(&standings) {
             let truly = self.answered.get(&(host, datacenter)).map(|at| now.since(*at));
-            if standing.silent.is_some_and(|silent| truly.is_none_or(|truly| silent < truly)) {
+            // A measurement shows it only some of what arrives.
+            if view.case.director.thinned() == 1
+                && standing.silent.is_some_and(|silent| truly.is_none_or(|truly| silent < truly))
+            {
                 return broken(Self::INV, format!("{host} has {standing:?}, silent for {truly:?}"));
             }
         }

@@ -143,7 +143,8 @@ fn is_leaving(view: &View<'_>, run: &RunTruth) -> bool {
     if view.case.has(Class::Skew) {
         return false;
     }
-    let over = run.over.unwrap_or(u64::MAX);
+    // A slow clock shows one instant for two true nanoseconds.
+    let over = run.over.map_or(u64::MAX, |over| over + 1);
     let before = view.script.faults().iter().filter(|(at, _)| *at <= over);
     let (mut drains, mut strains) = (false, false);
     for (_, fault) in before {

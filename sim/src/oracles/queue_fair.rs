@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use hyperscale_core::api::Tenant;
 use hyperscale_core::gate::models::Job;
 use hyperscale_core::gate::{GateCommand, GateLedger};
 use hyperscale_core::ids::{JobId, LogIndex, Lsn, Term};
@@ -20,6 +21,8 @@ use crate::ids::HostIx;
 #[derive(Debug, Default)]
 pub(super) struct QueueFair {
     wishes: BTreeMap<JobId, (Datacenters, u8)>,
+    /// The turns of jobs that have ended, which ledgers forget.
+    ended: BTreeMap<LogIndex, (JobId, Tenant)>,
     /// For the entry that admits a job: the last one that was committed when it was proposed.
     known: BTreeMap<LogIndex, LogIndex>,
     /// The same of entries that may never be committed.
@@ -61,6 +64,11 @@ impl Oracle for QueueFair {
                 self.wishes.entry(id).or_insert_with(wish);
             }
         }
+        for (id, job) in ledger.jobs().filter(|(_, job)| job.status.is_terminal()) {
+            if let Some(turn) = job.admitted {
+                self.ended.entry(turn).or_insert_with(|| (id, job.tenant.clone()));
+            }
+        }
         for (id, job) in ledger.waiting() {
             view.judge(1);
             if let Some(detail) = self.overtaken(ledger, (id, job)) {
@@ -78,7 +86,9 @@ impl QueueFair {
         // What had its turn before this one was turned back did not overtake it.
         let since = job.turned_back.unwrap_or(LogIndex::new(id.get()));
         let mut turns: BTreeMap<&str, usize> = BTreeMap::new();
-        let mut own = 0;
+        let ended = self.ended.range(since..).map(|(_, ended)| ended);
+        let mut own =
+            ended.filter(|(id, tenant)| *tenant == job.tenant && ledger.job(*id).is_none()).count();
         for (other_id, other) in ledger.jobs() {
             let came = other.admitted.is_some_and(|turn| turn > since);
             own += usize::from(came && other.tenant == job.tenant);

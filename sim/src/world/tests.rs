@@ -31,7 +31,12 @@ fn a_class_that_did_nothing_changes_no_trace() {
     for seed in 0..40 {
         let with = verdict(Case::drawn(seed, &[]), false);
         for class in &with.tally.enabled {
-            if !with.fired(*class) && !matches!(class, Class::SlowSync | Class::FailSync) {
+            // Echoes are aimed at the restarts that a class has drawn, whether they come or not.
+            let is_aimed_at = with.fired.echoes > 0 && class.id().starts_with("crash-");
+            if !with.fired(*class)
+                && !is_aimed_at
+                && !matches!(class, Class::SlowSync | Class::FailSync)
+            {
                 let without = verdict(Case::drawn(seed, &[*class]), false);
                 assert_eq!(with.hash, without.hash, "seed {seed} without {}", class.id());
                 compared += 1;

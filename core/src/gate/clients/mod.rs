@@ -238,8 +238,8 @@ impl Clients {
     }
 
     /// Another's ledger replaced the one that calls were judged by.
-    pub(super) fn on_installed(&mut self, cx: &mut Cx<'_>, ledger: &GateLedger) {
-        let mut answers = self.admission.registry.on_installed(ledger);
+    pub(super) fn on_installed(&mut self, cx: &mut Cx<'_>) {
+        let mut answers = self.admission.registry.on_installed();
         answers.extend(self.cancellation.on_installed());
         self.answer(cx, answers);
     }

@@ -126,20 +126,11 @@ impl Registry {
     }
 
     /// Another ledger replaced the one that submissions were judged by: which of those in flight it
-    /// contains is not known.
-    pub(super) fn on_installed(&mut self, ledger: &GateLedger) -> Vec<(CallId, Reply)> {
-        let mut answers = Vec::new();
-        for (key, seq) in std::mem::take(&mut self.creating) {
-            let known = ledger.key(&key);
-            for waiter in self.waiting.remove(&seq).unwrap_or_default() {
-                let reply = match known {
-                    Some(known) => known_reply(known, waiter.plan_digest),
-                    None => Reply::Refused(Refusal::OutcomeUnknown),
-                };
-                answers.push((waiter.call, reply));
-            }
-        }
-        answers
+    /// contains is not known. Clients ask again, by their keys.
+    pub(super) fn on_installed(&mut self) -> Vec<(CallId, Reply)> {
+        self.creating.clear();
+        let waiting = std::mem::take(&mut self.waiting).into_values().flatten();
+        waiting.map(|waiter| (waiter.call, Reply::Refused(Refusal::OutcomeUnknown))).collect()
     }
 
     /// Whether no submission is in flight.

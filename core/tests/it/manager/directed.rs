@@ -112,7 +112,7 @@ fn a_restarted_manager_says_nothing_before_its_term_is_committed() {
     rig.beat(&mut hand);
     rig.offer(plan(vec![workflow("a", rounds(1, 1))]));
     assert!(!rig.node.role().leads());
-    assert!(rig.sent.is_empty());
+    assert!(rig.sent.iter().all(|(_, msg)| matches!(msg, Message::Swim(_))));
     rig.sync();
     assert!(rig.node.role().leads());
     rig.offer(plan(vec![workflow("a", rounds(1, 1))]));

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hyperscale_core::config::{LeaseConfig, ManagerConfig};
 use hyperscale_core::ids::{JobId, PartId, RunId, WorkflowIx};
+use hyperscale_core::membership::{self, Kind, MemberRole, Standing, Update};
 use hyperscale_core::plan::{Datacenters, Plan, PlanTime, Priority, Site, When};
 use hyperscale_core::report::{Turn, WorkflowStatus};
 use hyperscale_core::stat::Stat;
@@ -491,6 +492,15 @@ fn a_worker_that_is_doubted_gets_nothing_new_while_another_has_a_core() {
         let mut rig = Rig::new(ManagerConfig { lease, ..ManagerConfig::new(MANAGER, "dc") });
         let mut hands = vec![Hand::new(1, 8), Hand::new(2, 1), Hand::new(3, 1)];
         rig.live(secs(2), &mut hands);
+        for Hand { node, boot, .. } in &hands {
+            let (role, standing) = (MemberRole::Worker, Standing::Alive);
+            let sender =
+                Update { node: *node, role, boot: *boot, incarnation: 0, standing, by: *node };
+            rig.hear(
+                *node,
+                membership::Message { sender, kind: Kind::News, updates: Default::default() },
+            );
+        }
         let mut favourite = hands.remove(0);
         for _ in 0..18 {
             if !silent {
@@ -662,4 +672,16 @@ fn workflows_that_take_turns_start_in_turn_under_any_leader() {
     // Load starts 100 ms after every run is ready. The second leader cannot know of the two seconds
     // in which nothing ran.
     assert_eq!(spans, [(1.0, 50.0), (71.0, 120.0), (131.0, 180.0)]);
+}
+
+#[test]
+fn an_offer_does_not_get_the_room_of_one_whose_acceptance_is_not_committed() {
+    let mut rig = Rig::prompt();
+    rig.beat(&mut Hand { each: 3, ..Hand::new(1, 1) });
+    rig.is_prompt = false;
+    let two = plan(["a", "b"].map(|name| workflow(name, rounds(1, 5))).into());
+    rig.offer(two.clone());
+    let part = PartId { job: JobId::new(8), ..PART };
+    rig.hear(GATE, Offer { part, fence: gate_fence(8), plan: Box::new(two) });
+    assert_eq!(rig.count(Stat::PartTurnedBack), 1);
 }

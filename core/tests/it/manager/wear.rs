@@ -107,7 +107,8 @@ fn few_large_entries_lead_to_a_snapshot() {
 
 #[test]
 fn the_shards_of_a_large_plan_are_prepared_in_turn() {
-    let mut large = plan(vec![workflow("a", arrivals(1_000_000, secs(60), 1_000))]);
+    let one = |name| workflow(name, arrivals(1_000_000, secs(60), 1_000));
+    let mut large = plan(["a", "b", "c"].map(one).into());
     let step = RequestStep::new("get", "GET", &"/a".repeat(1 << 19));
     large.workflows[0].flow[0] = Step::Request(Box::new(step));
     let (mut rig, mut hand) = (Rig::prompt(), Hand::new(1, 256));

@@ -147,8 +147,11 @@ fn a_member_that_lacks_what_it_acknowledged_withdraws() {
 #[test]
 fn a_member_that_finds_a_boot_of_its_own_that_it_never_had_withdraws() {
     let (mut cluster, node) = restored(|cluster, _, node| {
-        cluster.crash(node, 0);
-        cluster.boot(node);
+        for _ in 0..2 {
+            cluster.crash(node, 0);
+            cluster.boot(node);
+            cluster.run(S);
+        }
         cluster.submit(node);
     });
     let first = cluster.leader().unwrap();
