@@ -248,6 +248,13 @@ impl Case {
 
     /// The configuration of the gate at this place.
     pub fn gate_config(&self, host: HostIx, boot: Boot) -> GateConfig {
+        // The worst for sessions: the founder has every timer long, whoever succeeds it short.
+        let worst = Boot { entropy: if host.get() == 0 { 0 } else { u64::MAX }, ..boot };
+        let boot = if Streams::new(self.seed).draw(Stream::Boot, 1 << 43, 0).chance(400_000) {
+            worst
+        } else {
+            boot
+        };
         let datacenters = self.layout.datacenters().map(|datacenter| DatacenterConfig {
             name: datacenter.to_string(),
             managers: self.layout.managers(datacenter).map(HostIx::node_id).collect(),

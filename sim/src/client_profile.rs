@@ -25,7 +25,8 @@ pub enum ClientProfile {
     Frozen,
     /// Users change the first job's number of VUs while it runs, and little else happens.
     Steered,
-    /// A user ends the only workflow of the first job, and little else happens.
+    /// A user ends the only workflow of the first job, or the middle one of three, and little else
+    /// happens.
     Stopped,
     /// A threshold ends the first job, and little else happens.
     Aborted,
@@ -68,6 +69,7 @@ impl ClientProfile {
                 plan.thresholds.push(Threshold { abort_on_fail: true, ..few }).ok()?;
                 Some(plan)
             }
+            Self::Stopped if cursor.chance(400_000) => Some(plans::chain()),
             Self::Stopped | Self::Aged | Self::Frozen => {
                 Some(plans::steady(cursor.within(10, 40), 20))
             }

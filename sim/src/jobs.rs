@@ -117,7 +117,8 @@ pub fn side_requests(
     let mut side_requests = Vec::new();
     if profile == ClientProfile::Stopped {
         let at = streams.draw(Stream::Client, 1 << 37, 0).within(1_000 * MS, 8_000 * MS);
-        let (client, what) = (ClientIx::new(0), SideQuestion::Stop(WorkflowIx::new(0)));
+        let middle = WorkflowIx::new(jobs[0].plan.workflows.len() as u16 / 2);
+        let (client, what) = (ClientIx::new(0), SideQuestion::Stop(middle));
         side_requests.push(SideRequest { at, client, what });
     }
     for n in 0..3 {

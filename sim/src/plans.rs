@@ -279,6 +279,20 @@ pub fn steady(rate: u64, seconds: u64) -> Plan {
     }
 }
 
+/// Three workflows, one after the other; the last runs whatever becomes of the second.
+pub fn chain() -> Plan {
+    let mut plan = steady(20, 9);
+    let link = |ix: u16, when| Workflow {
+        name: format!("link-{ix}"),
+        after: bounded(vec![WorkflowIx::new(ix - 1)]),
+        when,
+        ..steady(20, 2).workflows[0].clone()
+    };
+    plan.workflows =
+        bounded(vec![plan.workflows[0].clone(), link(1, When::Ok), link(2, When::Always)]);
+    plan
+}
+
 /// One workflow whose users say how many VUs it has, `max_vus` at first, for so many seconds.
 pub fn steered(max_vus: u32, seconds: u64) -> Plan {
     let mut plan = steady(1, seconds);

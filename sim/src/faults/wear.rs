@@ -59,7 +59,7 @@ impl Spell {
                 .flat_map(|other| [(founder, other.into()), (other.into(), founder)]);
             (
                 at.min(self.at),
-                Fault::Cut { links: links.collect(), span: self.span(1_500, 3_000), class },
+                Fault::Cut { links: links.collect(), span: self.span(2_000, 4_000), class },
             )
         };
         let groups = layout.groups().map(|group| layout.members(group));

@@ -1,4 +1,4 @@
-//! peer-confirmed: a peer from which nothing ever arrived is neither suspected nor dead.
+//! peer-confirmed: a peer from which no message of SWIM ever arrived is neither suspected nor dead.
 //!
 //! Watches messages as they are taken, and tables of members after every step. Holds from whom
 //! something arrived in each life. Speaks after every step.
@@ -33,8 +33,11 @@ impl Oracle for PeerConfirmed {
         view: &View<'_>,
         host: HostIx,
         from: HostIx,
-        _: &Message,
+        msg: &Message,
     ) -> Judgement {
+        if !matches!(msg, Message::Swim(_)) {
+            return Ok(());
+        }
         let (hosts, from) = (view.case.layout.hosts().len(), usize::from(from));
         let row = &mut self.heard[usize::from(host)];
         if row.len() <= from {
