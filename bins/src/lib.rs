@@ -26,7 +26,6 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use clap::error::{ContextKind, ErrorKind};
-use tracing_subscriber::filter::LevelFilter;
 
 use args::{Cli, Command};
 use exit::Exit;
@@ -44,15 +43,19 @@ pub fn main() -> ExitCode {
         Err(answer) => return answered(&answer, &words),
     };
     let color = output::color(cli.no_color);
-    let (level, requests) = match &cli.command {
-        Command::Gate(_) | Command::Manager(_) | Command::Worker(_) => (LevelFilter::INFO, None),
-        Command::Ping(_) => (LevelFilter::WARN, Some(Requests::AsResult)),
-        Command::Run(run) if run.once => (LevelFilter::WARN, Some(Requests::AsResult)),
-        Command::Run(run) => (LevelFilter::WARN, run.http_debug.map(Requests::Beside)),
-        _ => (LevelFilter::WARN, None),
+    let is_node =
+        matches!(cli.command, Command::Gate(_) | Command::Manager(_) | Command::Worker(_));
+    let requests = match &cli.command {
+        Command::Ping(_) => Some(Requests::AsResult),
+        Command::Run(run) if run.once => Some(Requests::AsResult),
+        Command::Run(run) => run.http_debug.map(Requests::Beside),
+        _ => None,
     };
-    log::init(cli.log_format, level, requests, color && io::stderr().is_terminal());
-    ended(runtime().and_then(|runtime| runtime.block_on(commands::perform(&cli.command, color))))
+    let queued = log::init(cli.log_format, is_node, requests, color && io::stderr().is_terminal());
+    let outcome =
+        runtime().and_then(|runtime| runtime.block_on(commands::perform(&cli.command, color)));
+    drop(queued);
+    ended(outcome)
 }
 
 /// What was asked for by `--help`, or what is wrong with the command line.

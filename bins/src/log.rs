@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use clap::ValueEnum;
 use hyperscale_runtime::load::HTTP_LOG;
+use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::layer;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
@@ -46,9 +47,25 @@ pub(crate) struct Held(());
 static HELD: Mutex<Option<Vec<u8>>> = Mutex::new(None);
 /// Lines beyond so many bytes are not kept.
 const HELD_MAX: usize = 1 << 20;
+/// Lines of a node that wait to be written.
+const QUEUED_MAX: usize = 16_384;
 
-/// Starts logging; `RUST_LOG` wins over `level`, and `requests` are logged whatever those say.
-pub(crate) fn init(format: Format, level: LevelFilter, requests: Option<Requests>, color: bool) {
+/// Starts logging; `RUST_LOG` wins over the default level, and `requests` are logged whatever those
+/// say. A node never waits for its log, whose disk may hang: its lines are queued, dropped beyond
+/// `QUEUED_MAX`, and written out when the guard goes.
+pub(crate) fn init(
+    format: Format,
+    is_node: bool,
+    requests: Option<Requests>,
+    color: bool,
+) -> Option<WorkerGuard> {
+    let (level, writer, guard) = if is_node {
+        let (queue, guard) =
+            NonBlockingBuilder::default().buffered_lines_limit(QUEUED_MAX).finish(io::stderr());
+        (LevelFilter::INFO, BoxMakeWriter::new(queue), Some(guard))
+    } else {
+        (LevelFilter::WARN, BoxMakeWriter::new(|| Stderr), None)
+    };
     let filter = EnvFilter::builder().with_default_directive(level.into()).from_env_lossy();
     let only_once = requests.and_then(|_| format!("{HTTP_LOG}=off").parse().ok());
     let filter = only_once.into_iter().fold(filter, EnvFilter::add_directive);
@@ -69,7 +86,7 @@ pub(crate) fn init(format: Format, level: LevelFilter, requests: Option<Requests
         };
         lines.with_filter(Targets::new().with_target(HTTP_LOG, level))
     });
-    let lines = layer().with_writer(|| Stderr).with_ansi(color).log_internal_errors(false);
+    let lines = layer().with_writer(writer).with_ansi(color).log_internal_errors(false);
     let lines = match format {
         Format::Text => lines.boxed(),
         Format::Json => lines.json().boxed(),
@@ -77,6 +94,7 @@ pub(crate) fn init(format: Format, level: LevelFilter, requests: Option<Requests
     let all = requests.map(Layer::boxed).into_iter().chain([lines.with_filter(filter).boxed()]);
     // A second start, as in tests, keeps the first.
     let _ = tracing_subscriber::registry().with(all.collect::<Vec<_>>()).try_init();
+    guard
 }
 
 impl Held {

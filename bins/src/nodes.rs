@@ -259,7 +259,7 @@ fn unformed(error: NodeError, launch: &Launch) -> Failure {
     for (what, when) in [
         ("init", "the first node of a new group"),
         ("join", "a further node of the group"),
-        ("replace --disk OLD", "a node that lost the disk OLD, see `hyperscale cluster`"),
+        ("replace --disk OLD", "a node that lost the disk OLD, see `cluster show` of a peer"),
     ] {
         let file = launch.config.display();
         message += &format!("\n  hyperscale cluster {what} --config {file}   # {when}");

@@ -25,9 +25,11 @@ pub enum ClientProfile {
     Frozen,
     /// Users change the first job's number of VUs while it runs, and little else happens.
     Steered,
-    /// A user ends the only workflow of the first job, or the middle one of three, and little else
+    /// A user ends the only workflow of the first job, and little else
     /// happens.
     Stopped,
+    /// A user ends the second of three workflows while the first runs.
+    Chained,
     /// A threshold ends the first job, and little else happens.
     Aborted,
     /// Faults and jobs go on for long, and gates keep little.
@@ -42,6 +44,7 @@ impl ClientProfile {
             0..300 if Class::is_sparse(streams) => Self::Steered,
             300..360 if Class::is_sparse(streams) => Self::Stopped,
             360..420 if Class::is_sparse(streams) => Self::Aborted,
+            420..540 if Class::is_sparse(streams) => Self::Chained,
             _ if Class::is_sparse(streams) => Self::Usual,
             0..60 if several => Self::Crowd,
             60..75 => Self::Long,
@@ -69,7 +72,7 @@ impl ClientProfile {
                 plan.thresholds.push(Threshold { abort_on_fail: true, ..few }).ok()?;
                 Some(plan)
             }
-            Self::Stopped if cursor.chance(400_000) => Some(plans::chain()),
+            Self::Chained => Some(plans::chain()),
             Self::Stopped | Self::Aged | Self::Frozen => {
                 Some(plans::steady(cursor.within(10, 40), 20))
             }
@@ -83,6 +86,7 @@ impl ClientProfile {
             Self::Usual
             | Self::Long
             | Self::Stopped
+            | Self::Chained
             | Self::Aborted
             | Self::Aged
             | Self::Steered => 0,

@@ -115,7 +115,7 @@ pub fn side_requests(
     calm_from: u64,
 ) -> Vec<SideRequest> {
     let mut side_requests = Vec::new();
-    if profile == ClientProfile::Stopped {
+    if matches!(profile, ClientProfile::Stopped | ClientProfile::Chained) {
         let at = streams.draw(Stream::Client, 1 << 37, 0).within(1_000 * MS, 8_000 * MS);
         let middle = WorkflowIx::new(jobs[0].plan.workflows.len() as u16 / 2);
         let (client, what) = (ClientIx::new(0), SideQuestion::Stop(middle));

@@ -29,9 +29,16 @@ process() {
 
 # The first founds the group; the others join it once they run.
 form() {
-  local role=$1 n how=init
+  local role=$1 n how=init others
+  others=$(compgen -G "$state/$role?/identity.json" || true)
   for n in 1 2 3; do
     if [[ ! -e $state/$role$n/identity.json ]]; then
+      if [[ -n $others && -e $state/$role$n.log ]]; then
+        echo "$role$n has lost its state. \`hyperscale cluster show --config FILE\` of a peer" \
+          "names its disk; then: hyperscale cluster replace --disk OLD" \
+          "--config $files/$role$n.toml" >&2
+        exit 1
+      fi
       "$bin/hyperscale" cluster "$how" --config "$files/$role$n.toml"
     fi
     how=join

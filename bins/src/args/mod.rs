@@ -215,7 +215,7 @@ pub(crate) enum Formation {
         /// The node's TOML file
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// The lost disk, d17 or 17, as `cluster` shows it
+        /// The lost disk, d17 or 17, as `cluster show` of a peer names it
         #[arg(long, value_name = "OLD", value_parser = disk)]
         disk: DiskId,
     },

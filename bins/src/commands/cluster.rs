@@ -1,13 +1,15 @@
 //! `cluster init`, `join`, `replace` and `show`: the state directory of one gate or manager,
 //! offline.
 
+use std::net::{TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use hyperscale_core::ids::{ClusterId, DiskId, NodeId};
 use hyperscale_runtime::config::{self, VoterFile};
 use hyperscale_runtime::formation::{self, Founded, Founding, Standing};
 use hyperscale_runtime::store::Owner;
-use hyperscale_runtime::transport::RoleName;
+use hyperscale_runtime::transport::{Dial, RoleName};
 
 use crate::args::Formation;
 use crate::exit::Exit;
@@ -18,7 +20,7 @@ use crate::output;
 struct Subject {
     owner: Owner,
     dir: PathBuf,
-    has_peers: bool,
+    peers: Vec<Dial>,
 }
 
 /// Does what is asked.
@@ -39,25 +41,34 @@ pub(crate) fn perform(action: &Formation) -> Result<Exit, Failure> {
 }
 
 fn subject(config: &Path) -> Result<Subject, Failure> {
-    let (cluster, role, node, dir, has_peers) = match config::read_voter(config).map_err(invalid)? {
+    let (cluster, role, node, dir, peers) = match config::read_voter(config).map_err(invalid)? {
         VoterFile::Gate(file) => {
-            let has_peers = !file.dials().is_empty();
-            (file.cluster, RoleName::Gate, file.node, file.state_dir, has_peers)
+            let peers = file.dials();
+            (file.cluster, RoleName::Gate, file.node, file.state_dir, peers)
         }
         VoterFile::Manager(file) => {
-            let has_peers = !file.dials().is_empty();
-            (file.cluster, RoleName::Manager, file.node, file.state_dir, has_peers)
+            let peers = file.dials();
+            (file.cluster, RoleName::Manager, file.node, file.state_dir, peers)
         }
     };
     let owner = Owner { cluster: ClusterId::new(cluster), role, node: NodeId::new(node) };
-    Ok(Subject { owner, dir, has_peers })
+    Ok(Subject { owner, dir, peers })
 }
 
 fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
-    let Subject { owner, dir, has_peers } = subject(config)?;
-    if how != Founding::Init && !has_peers {
+    let Subject { owner, dir, peers } = subject(config)?;
+    if how != Founding::Init && peers.is_empty() {
         let message = format!("{}: no peers to join are configured", config.display());
         return Err(invalid(message));
+    }
+    if how == Founding::Init
+        && let Some(Dial { node, addr }) = peers.iter().find(|peer| is_listening(peer))
+    {
+        return Err(invalid(format!(
+            "peer {node} runs at {addr}, and `init` would found a second group beside it; nothing \
+             was changed. A node that lost its state takes `cluster replace`, a new one `cluster \
+             join`. For a new group, stop its peers first"
+        )));
     }
     let Founded { disk, group } = formation::found(&dir, owner, how).map_err(invalid)?;
     let mut lines = vec![format!("{}: {owner}, disk {disk}", dir.display())];
@@ -67,6 +78,12 @@ fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
         (Founding::Init | Founding::Join, _) => "joins its peers once started".to_owned(),
     });
     Ok(lines)
+}
+
+/// Peers that are found by SRV records are not asked: a node that meets them withdraws then.
+fn is_listening(peer: &Dial) -> bool {
+    let mut found = peer.addr.trim_start_matches("dns://").to_socket_addrs().into_iter().flatten();
+    found.any(|addr| TcpStream::connect_timeout(&addr, Duration::from_secs(1)).is_ok())
 }
 
 fn shown(subject: &Subject) -> Result<Vec<String>, Failure> {

@@ -97,3 +97,25 @@ fn a_node_with_peers_and_no_state_says_how_it_is_formed() {
         assert!(message.contains(&command), "{command} is not in: {message}");
     }
 }
+
+#[test]
+fn no_group_is_founded_beside_a_peer_that_runs() {
+    let (dir, peer) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let (config, state) = (dir.path().join("manager.toml"), dir.path().join("state"));
+    fs::create_dir_all(state.join("lost+found")).unwrap();
+    let text = format!(
+        "cluster = 1\nnode = 2\ndatacenter = \"dc\"\nlisten = \"127.0.0.1:0\"\n\
+         state_dir = {state:?}\npeers = [{{node = 3, addr = \"{}\"}}]\n",
+        peer.local_addr().unwrap()
+    );
+    fs::write(&config, text).unwrap();
+    let form = |how| {
+        run(
+            env!("CARGO_BIN_EXE_hyperscale"),
+            &["cluster", how, "--config", config.to_str().unwrap()],
+        )
+    };
+    let (code, message) = form("init");
+    assert!(code == 104 && message.contains("peer n3 runs"), "{message}");
+    assert_eq!(form("join").0, 0);
+}

@@ -53,7 +53,9 @@ impl Configuration {
         ];
         if let Some((_, why)) = obstacles.into_iter().find(|(holds, _)| *holds) {
             if self.refused.len() < LEARNERS_MAX && self.refused.insert(from.node) {
-                tracing::warn!(node = %from.node, why, "a node is not let into the group");
+                let disk =
+                    members.members().find(of_node).map(|of| tracing::field::display(of.disk));
+                tracing::warn!(node = %from.node, why, disk, "a node is not let into the group");
             }
             cx.count(Stat::JoinRefused);
             return None;

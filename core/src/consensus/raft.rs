@@ -20,11 +20,14 @@ use super::state::State;
 use super::submissions::Submissions;
 use super::trust::{self, Speaker};
 use super::{Body, Chunk, Entry, Event, Input, Member, Message as GroupMessage, Origin, Payload};
-use crate::ids::{LogIndex, Lsn, NodeId};
+use crate::ids::{DiskId, LogIndex, Lsn, NodeId};
 use crate::invariant::{Inv, Violation};
 use crate::limits::{READS_MAX, SUBMISSIONS_MAX};
 use crate::machine::{Cx, Events, Wake};
 use crate::stat::Stat;
+
+const FORGOTTEN: &str = "its state lacks what it has acknowledged, as an older copy would";
+const FOUNDED_TWICE: &str = "it has founded a second one, while its peers go on with theirs";
 
 /// What a member does with its persistent state.
 #[derive(Clone, Debug)]
@@ -74,7 +77,7 @@ impl<C: Command> Raft<C> {
             Input::Transfer => self.on_transfer(cx, state),
         }
         if self.takes_part && self.submissions.are_forgotten(state) {
-            self.withdraw(cx);
+            self.withdraw(cx, FORGOTTEN, state.me().disk);
         }
         if self.takes_part {
             self.advance(cx, state);
@@ -163,6 +166,9 @@ impl<C: Command> Raft<C> {
         from: NodeId,
         msg: GroupMessage<C>,
     ) {
+        if self.takes_part && trust::is_rival(state, from, &msg) {
+            self.withdraw(cx, FOUNDED_TWICE, msg.to);
+        }
         if !self.takes_part || !trust::is_believed(state, from, &msg) {
             return cx.count(Stat::MessageForeign);
         }
@@ -258,18 +264,17 @@ impl<C: Command> Raft<C> {
     fn on_remind(&mut self, cx: &mut Cx<'_>, state: &State<C>, by: Speaker, matched: LogIndex) {
         let is_led = by.term == state.term() && self.election.leader() == Some(by.member);
         if is_led && state.log().last().index < matched {
-            self.withdraw(cx);
+            self.withdraw(cx, FORGOTTEN, state.me().disk);
         } else {
             cx.count(Stat::MessageStale);
         }
     }
 
-    /// This disk has forgotten what it promised, so its word is worth nothing.
-    fn withdraw(&mut self, cx: &mut Cx<'_>) {
+    /// This node has forgotten what it promised as that disk, so its word is worth nothing.
+    fn withdraw(&mut self, cx: &mut Cx<'_>, why: &str, disk: DiskId) {
         tracing::error!(
-            "the state folder lacks what this node has acknowledged: it is an older copy, or its \
-             disk lost writes. The node takes no part in its group: stop it, empty the folder \
-             and run `hyperscale cluster replace`"
+            "this node takes no part in its group: {why}. Stop it, empty its state folder and run \
+             `hyperscale cluster replace --disk {disk} --config FILE`"
         );
         self.takes_part = false;
         self.news.extend(self.election.resign(cx));

@@ -49,6 +49,15 @@ pub(super) fn is_believed<C: Command>(
     is_mine && knows(state, msg.from) && is_reachable(state, msg.term) && is_ours(state, msg)
 }
 
+/// Whether a configured peer leads another group that has this node for a member: the group here
+/// was founded by mistake, beside the one that lost this node's disk.
+pub(super) fn is_rival<C: Command>(state: &State<C>, from: NodeId, msg: &GroupMessage<C>) -> bool {
+    msg.group != state.group()
+        && matches!(msg.body, Body::Append { .. })
+        && state.is_alone()
+        && state.config().peers.contains(&from)
+}
+
 fn knows<C: Command>(state: &State<C>, speaker: Member) -> bool {
     match state.log().named(speaker.disk) {
         Some(member) => member == speaker,

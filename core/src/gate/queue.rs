@@ -193,7 +193,7 @@ impl Queue {
             return turns;
         }
         let (mut looked, mut is_due) = (BTreeSet::new(), true);
-        // Nothing is kept of a datacenter that is not full, as one without workers is not.
+        // A datacenter without workers is never full, so keeping it holds nobody back.
         let mut waited_for = Vec::new();
         while std::mem::take(&mut is_due) {
             for id in self.order(now, ledger, &sites) {

@@ -38,6 +38,9 @@ const ADVANCE_EVERY: Duration = Duration::from_secs(1);
 /// An engine has so long to stop a run after its last confirmation expired.
 const STOP_WITHIN: Duration = Duration::from_secs(10);
 
+/// A worker that beats and heeds no verdict for so long hears none.
+const DEAF_AFTER: Duration = Duration::from_secs(10);
+
 /// An open run.
 #[derive(Clone, Debug)]
 pub(super) struct Lease {
@@ -89,6 +92,8 @@ pub(super) struct Heard {
     rate: u64,
     /// Its worker was stopping it when its last confirmation expired.
     is_doubted: bool,
+    /// Since when it is listed as waiting, although it is confirmed.
+    unheeding: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -253,6 +258,9 @@ impl Leases {
         if beat.state == RunState::Running {
             lease.heard.from = lease.heard.from.or(beat.plan_time);
         }
+        let waits =
+            lease.was_confirmed && matches!(beat.state, RunState::Prepared | RunState::Parked);
+        lease.heard.unheeding = waits.then(|| lease.heard.unheeding.unwrap_or(at));
         let is_first = beat.plan_time.is_some() && before.is_none_or(|last| !last.has_plan_time);
         lease.heard.listed = Some(Listed {
             at,
@@ -394,7 +402,7 @@ impl Leases {
         // It may not issue any more, whether or not its engine ever says that it stopped.
         let is_stopping =
             lease.heard.listed.is_some_and(|listed| listed.state == RunState::Stopping);
-        if is_stopping && lease.heard.is_doubted {
+        if is_stopping && lease.heard.is_doubted || lease.is_deaf() {
             return Some(Due::Lost(shard));
         }
         let silent_from = lease.heard.listed.map(|listed| listed.at.after(self.wait));
@@ -435,12 +443,18 @@ impl Leases {
 }
 
 impl Lease {
-    /// Whether its worker said that it is ready and has not ended.
+    /// Whether its worker said that it is ready and has not ended, and listens.
     pub(super) fn may_be_confirmed(&self) -> bool {
         self.heard.listed.is_some_and(|listed| match listed.state {
-            RunState::Prepared | RunState::Running | RunState::Parked => true,
+            RunState::Prepared | RunState::Running | RunState::Parked => !self.is_deaf(),
             RunState::Preparing | RunState::Stopping | RunState::Ended | RunState::Refused => false,
         })
+    }
+
+    /// Whether its worker is heard and does not hear: the run is lost once its lease is over.
+    pub(super) fn is_deaf(&self) -> bool {
+        let waited = self.heard.listed.zip(self.heard.unheeding);
+        waited.is_some_and(|(listed, since)| listed.at.since(since) > DEAF_AFTER)
     }
 
     /// VUs at a plan time; in an open loop those that an arrival keeps busy, by the newest

@@ -198,7 +198,14 @@ impl Runs {
                 scheduling.dispatch.back_off(cx, shard, failures);
             }
             RunOutcome::Vacated { .. } => scheduling.dispatch.on_failed(shard, lease.worker),
-            RunOutcome::Lost => cx.count(Stat::RunLost),
+            RunOutcome::Lost => {
+                cx.count(Stat::RunLost);
+                if lease.is_deaf() {
+                    let worker = lease.worker;
+                    tracing::warn!(%worker, ?run, "a worker beats and hears nothing");
+                    scheduling.dispatch.on_failed(shard, worker);
+                }
+            }
         }
     }
 

@@ -105,7 +105,7 @@ fn have_ended<'a>(
         let Some(known) = outcome(ix).filter(|known| known.status.is_terminal()) else {
             return false;
         };
-        // What has completed had waited itplan.
+        // What has completed had waited itself.
         if known.status != WorkflowStatus::Completed && seen.insert(ix) {
             let planned = plan.workflows.get(usize::from(ix.get()));
             traced.extend(planned.into_iter().flat_map(|planned| planned.after.iter()));

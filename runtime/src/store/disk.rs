@@ -204,7 +204,7 @@ fn known(dir: &Path, owner: Owner) -> Result<Option<DiskId>, StoreError> {
     Ok(Some(found.disk))
 }
 
-/// Refuses a directory with something in it that no node writes.
+/// Refuses a directory with something in it that neither a node nor `mkfs` writes.
 fn strangers(dir: &Path) -> Result<(), StoreError> {
     let entries = match fs::read_dir(dir) {
         Ok(entries) => entries,
@@ -215,7 +215,7 @@ fn strangers(dir: &Path) -> Result<(), StoreError> {
         let name = entry.map_err(StoreError::io(dir))?.file_name();
         let name = name.to_string_lossy();
         let stem = name.strip_suffix(".part").unwrap_or(&name);
-        let ours = [LOCK, IDENTITY].contains(&stem)
+        let ours = [LOCK, IDENTITY, "lost+found"].contains(&stem)
             || [".journal", ".snapshot"].iter().any(|kind| stem.ends_with(kind));
         if !ours {
             let detail = format!("it holds {name:?}");

@@ -27,8 +27,11 @@ pub use journal::Journal;
 use std::io;
 use std::path::PathBuf;
 
-use hyperscale_core::journal::error::JournalError;
+use hyperscale_core::journal::error::{Fault, JournalError};
 use hyperscale_core::wire::codec::CodecError;
+
+const REPLACE: &str = "If its group has other members, move the folder away and run `hyperscale \
+    cluster replace --disk OLD --config FILE`; `cluster show` of a peer names the disk";
 
 /// Why a disk cannot be used. Nothing was written unless the variant says otherwise.
 #[derive(Debug, thiserror::Error)]
@@ -72,7 +75,7 @@ pub enum StoreError {
         expected: String,
     },
     /// The identity file does not parse.
-    #[error("{path} is damaged: {detail}")]
+    #[error("{path} is damaged: {detail}. {REPLACE}")]
     Identity {
         /// The file.
         path: PathBuf,
@@ -80,14 +83,27 @@ pub enum StoreError {
         detail: String,
     },
     /// The journal is damaged where a torn tail cannot explain it.
-    #[error("the journal is damaged: {0}")]
-    Damaged(#[from] JournalError),
+    #[error("the journal is damaged: {0}. {REPLACE}")]
+    Damaged(JournalError),
+    /// Another build wrote the journal.
+    #[error("{0}. Nothing is damaged: start the build that wrote this folder")]
+    Format(JournalError),
     /// A record or snapshot is too large to write.
     #[error("a record cannot be written: {0}")]
     TooLarge(#[from] CodecError),
     /// The journal's thread is gone.
     #[error("the journal stopped")]
     Stopped,
+}
+
+impl From<JournalError> for StoreError {
+    fn from(error: JournalError) -> Self {
+        if matches!(error.fault, Fault::Version { .. }) {
+            Self::Format(error)
+        } else {
+            Self::Damaged(error)
+        }
+    }
 }
 
 impl StoreError {

@@ -63,9 +63,8 @@ impl Snapshots {
     }
 
     fn write(&self, checkpoint: &Checkpoint) -> Result<(), StoreError> {
-        // Room that is not touched costs nothing, and so much goes back to the system when it is
-        // freed. A buffer that grew would stay with the allocator, as would each of its sizes
-        // before.
+        // Room that is not touched costs nothing, and a block so large goes back to the system.
+        // A buffer that grew would stay with the allocator.
         let (upto, mut payload) = (checkpoint.upto.get(), Vec::with_capacity(limits::SNAPSHOT_MAX));
         codec::encode_into(&checkpoint.snapshot, &mut payload, limits::SNAPSHOT_MAX)?;
         let header = snapshot::header(&self.identity, upto, &payload);

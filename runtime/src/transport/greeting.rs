@@ -111,8 +111,8 @@ pub enum GreetingError {
         /// Our datacenter.
         ours: String,
     },
-    /// A member of the same group has entries and snapshots in another format.
-    #[error("its log has format {theirs}, this node's has {ours}: give a group one build")]
+    /// The peer has entries, snapshots and plans in another format.
+    #[error("it has format {theirs}, this node has {ours}: give both the same build")]
     Format {
         /// Its format.
         theirs: u16,
@@ -177,9 +177,10 @@ impl Hello {
             let (theirs, ours) = (theirs.clone(), ours.clone());
             return Err(GreetingError::Datacenter { theirs, ours });
         }
-        // Nothing describes itself in an entry: one of another format may decode, as another
-        // command.
-        if peer.role == self.role && peer.format != self.format {
+        // Bytes of another format may decode, as something else. Entries are never translated,
+        // plans and totals only for another minor.
+        let is_untranslated = peer.role == self.role || peer.features == self.features;
+        if is_untranslated && peer.format != self.format {
             return Err(GreetingError::Format { theirs: peer.format, ours: self.format });
         }
         if peer.node == self.node {
@@ -241,7 +242,9 @@ mod tests {
             older.accept(&newer(RoleName::Manager), None),
             Err(GreetingError::Format { theirs: 2, ours: 1 })
         );
-        assert_eq!(older.accept(&newer(RoleName::Worker), None), Ok(()), "it has no log");
+        assert!(older.accept(&newer(RoleName::Worker), None).is_err());
+        let translated = Hello { features: Features::of_minor(0), ..newer(RoleName::Worker) };
+        assert_eq!(older.accept(&translated, None), Ok(()));
         let there = Hello { datacenter: Some("b".to_owned()), ..hello(1, RoleName::Manager, 11) };
         let expected = "a manager of \"b\" may not talk to a manager of \"a\"";
         assert_eq!(refused(there, None), expected);

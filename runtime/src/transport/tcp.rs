@@ -169,8 +169,13 @@ async fn keep(mut search: Search, me: Hello, peers: Peers, inbox: mpsc::Sender<I
         let failure = match search.connect(&me).await {
             Ok(link) => {
                 tracing::info!(node = %to.node, addr = to.addr, "connected");
-                (backoff, told) = (BACKOFF_MIN, String::new());
-                link.run(Direction::Dialled, &peers, &inbox).await
+                let since = clock::now();
+                let failure = link.run(Direction::Dialled, &peers, &inbox).await;
+                // A peer that refuses this node does so after it has greeted.
+                if clock::now().since(since) > BACKOFF_MAX {
+                    (backoff, told) = (BACKOFF_MIN, String::new());
+                }
+                failure
             }
             Err(failure) => failure,
         };

@@ -1,5 +1,5 @@
 //! fence-monotonic: fences of a shard that a manager names rise, and no worker's life obeys a lower
-//! one than it has seen.
+//! one than it has seen, or starts a run twice.
 //!
 //! Watches what managers send and what workers tell their engines. Holds the highest fence of each
 //! shard by life: another manager may not have heard of the newest yet. Speaks at every effect.
@@ -36,7 +36,8 @@ impl Oracle for FenceMonotonic {
         };
         let life = view.hosts[host].status().life;
         let highest = highest.entry((host, life, run.shard)).or_default();
-        if run.fence.index < *highest {
+        let is_again = matches!(effect, Effect::Start { .. }) && run.fence.index == *highest;
+        if run.fence.index < *highest || is_again {
             return broken(Self::INV, format!("{host}: {run:?} is {what} after fence {highest:?}"));
         }
         *highest = run.fence.index;

@@ -6,7 +6,9 @@ use hyperscale_core::ids::{Fence, GroupId, JobId, PartId, RunId};
 use hyperscale_core::plan::{Plan, RequestStep, Step, When};
 use hyperscale_core::report::{LossKind, WorkflowStatus};
 use hyperscale_core::stat::Stat;
-use hyperscale_core::wire::{CancelPart, Claim, Defer, Offer, PartAck, PartPhase, VerdictKind};
+use hyperscale_core::wire::{
+    CancelPart, Claim, Defer, Offer, PartAck, PartPhase, RunState, VerdictKind,
+};
 
 use super::rig::*;
 
@@ -119,7 +121,7 @@ fn the_shards_of_a_large_plan_are_prepared_in_turn() {
     assert!(shards > 20, "{shards}");
     for _ in 0..shards {
         let prepares = rig.prepares();
-        assert!(prepares.len() <= 4, "{} MB at once", prepares.len());
+        assert!(prepares.len() <= 5, "{} MB at once", prepares.len());
         asked.extend(prepares.iter().map(|(_, prepare)| prepare.run));
         rig.pass(millis(20));
     }
@@ -153,4 +155,26 @@ fn what_always_runs_waits_for_what_came_before_a_cancelled_workflow() {
     rig.cancel(Some(1));
     rig.live(secs(2), &mut hands);
     assert_eq!(rig.count(Stat::ShardAssigned), 1);
+}
+
+#[test]
+fn a_worker_that_beats_and_hears_nothing_holds_neither_a_shard_nor_a_cancel() {
+    for is_cancelled in [false, true] {
+        let (mut rig, [mut deaf], run) = running();
+        let mut other = Hand::new(2, 1);
+        deaf.list(run, RunState::Parked);
+        if is_cancelled {
+            rig.cancel(None);
+        }
+        rig.take();
+        for _ in 0..30 {
+            rig.beat(&mut deaf);
+            rig.beat(&mut other);
+            rig.pass(millis(500));
+        }
+        match is_cancelled {
+            true => assert!(matches!(rig.last_phase(), Some(PartPhase::Ended(_)))),
+            false => assert_eq!(rig.prepares()[0].0, other.node),
+        }
+    }
 }

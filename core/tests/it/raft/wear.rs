@@ -1,7 +1,7 @@
 //! Disks that do not keep up, files that differ, members that come and go.
 
-use hyperscale_core::consensus::ConsensusConfig;
-use hyperscale_core::ids::{DiskId, NodeId};
+use hyperscale_core::consensus::{Body, ConsensusConfig, Message};
+use hyperscale_core::ids::{DiskId, GroupId, NodeId};
 use hyperscale_core::journal::Record;
 use hyperscale_core::stat::Stat;
 
@@ -161,4 +161,19 @@ fn a_member_that_finds_a_boot_of_its_own_that_it_never_had_withdraws() {
     cluster.boot(node);
     cluster.run(2 * S);
     assert_eq!(cluster.group(node).leader(), None);
+}
+
+#[test]
+fn a_node_that_founds_a_second_group_beside_its_peers_withdraws() {
+    let (mut cluster, leader) = led(Cluster::new(7, 3, 3));
+    let mut beside = Cluster::new(7, 3, 1);
+    beside.boot(1);
+    beside.elect();
+    let (prev, commit, entries) = Default::default();
+    let beat = cluster.envelope(2, 1, 1, Body::Append { round: 1, prev, commit, entries });
+    let beat = Message { group: GroupId::new(4711), ..beat };
+    beside.inject(1, beat.clone());
+    cluster.inject(1, beat);
+    assert_eq!((beside.leader(), cluster.elect()), (None, leader));
+    assert!(cluster.group(1).leader().is_some(), "a member of several does not give way");
 }
