@@ -3,9 +3,11 @@ use std::time::Duration;
 use super::*;
 use crate::ids::{BootId, GroupId, PartIx, RunId, ShardIx, WorkflowIx};
 use crate::input::Progress;
+use crate::manager::models::{Reported, Saved};
 use crate::plan::expression::Value;
 use crate::plan::{Handed, PerVuIterations, Workflow};
 use crate::stats::{Recorder, StepTotals, Totals};
+use crate::wire::encoded::Encoded;
 
 const PART: PartId = PartId { job: JobId::new(1), part: PartIx::new(0) };
 const GATE: NodeId = NodeId::new(9);
@@ -379,4 +381,42 @@ fn the_workflows_of_a_part_share_their_room_for_losses() {
         (part.losses_max(FIRST), part.losses_max(SECOND)),
         (limits::LOSSES_MAX, limits::LOSSES_MAX - 1)
     );
+}
+
+#[test]
+fn an_offer_expires_once_and_not_when_it_was_begun_cancelled_or_renewed() {
+    let expire = |offer| ManagerCommand::Expire { part: PART, offer: fence(offer) };
+    Log::new(&[accept(), begin()]).ignores(&expire(1));
+    Log::new(&[accept(), cancel(None)]).ignores(&expire(1));
+    Log::new(&[accept()]).ignores(&expire(0));
+    Log::new(&[accept(), expire(1), expire(5)]).ignores(&expire(1));
+}
+
+#[test]
+fn totals_are_saved_for_the_open_run_alone() {
+    let report =
+        Reported { seq: 1, second: 1, progress: Progress::default(), totals: Box::default() };
+    let saved = Saved { second: 1, seen_from: None, report: Encoded::new(&report) };
+    let save = |index| ManagerCommand::Save { run: run(0, index), saved: saved.clone() };
+    let mut log = Log::new(&[accept(), begin(), split(FIRST, 1), assign(0, 0), save(4)]);
+    log.ignores(&save(3));
+    assert_eq!(log.apply(&end_run(run(0, 4), RunOutcome::Lost, 1)), Applied::Changed);
+    log.ignores(&save(4));
+}
+
+#[test]
+fn a_successor_that_skips_items_or_comes_late_leaves_a_declared_gap() {
+    for (first, seconds, gaps) in [(4, 3, 0), (6, 3, 1), (4, 9, 1)] {
+        let log = Log::new(&[
+            accept(),
+            begin(),
+            split(FIRST, 1),
+            assign(0, 0),
+            started(),
+            advanced(run(0, 4), seconds, 4),
+            end_run(run(0, 4), RunOutcome::Stopped, 1),
+            assign(0, first),
+        ]);
+        assert_eq!(log.0.workflow(WorkflowKey::of(shard(0))).unwrap().losses.len(), gaps);
+    }
 }

@@ -30,13 +30,13 @@ use super::world::{S, plan, result};
 
 const TIME: WallTime = WallTime::from_millis(u64::MAX);
 
-struct Log {
-    ledger: GateLedger,
+pub(super) struct Log {
+    pub(super) ledger: GateLedger,
     last: u64,
 }
 
 impl Log {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let mut log = Self { ledger: GateLedger::default(), last: 0 };
         log.apply(GateCommand::Enrol {
             gate: NodeId::new(1),
@@ -47,12 +47,12 @@ impl Log {
         log
     }
 
-    fn apply(&mut self, command: GateCommand) -> Applied {
+    pub(super) fn apply(&mut self, command: GateCommand) -> Applied {
         self.last += 1;
         self.ledger.apply(LogIndex::new(self.last), &command)
     }
 
-    fn create(&mut self, plan: &Plan) -> JobId {
+    pub(super) fn create(&mut self, plan: &Plan) -> JobId {
         let create = GateCommand::Create {
             key: format!("{:0>KEY_BYTES_MAX$}", self.last),
             plan_digest: u64::MAX,
@@ -95,14 +95,14 @@ impl Log {
         assert_eq!(ended, Applied::PartEnded(part.job));
     }
 
-    fn refuse(&mut self, part: PartId, reason: &str) {
+    pub(super) fn refuse(&mut self, part: PartId, reason: &str) {
         let job = self.ledger.job(part.job).unwrap();
         let (owner, offer) = (job.owner.fence, job.part(part.part).unwrap().offer.unwrap());
         let end = PartEnd::Refused { reason: reason.to_owned() };
         self.apply(GateCommand::EndPart { part, offer, end, result: None, owner });
     }
 
-    fn end(&mut self, job: JobId) -> JobStatus {
+    pub(super) fn end(&mut self, job: JobId) -> JobStatus {
         let known = self.ledger.job(job).unwrap();
         let (owner, (status, reason)) = (known.owner.fence, verdict(known).unwrap());
         let thresholds = BoundedVec::new();

@@ -7,5 +7,6 @@ mod host;
 mod judge;
 mod pitfalls;
 mod random;
+mod rules;
 mod strangers;
 mod wear;
