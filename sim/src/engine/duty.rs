@@ -34,6 +34,8 @@ pub struct Shape {
     pub forgotten: u64,
     /// The most iterations that were open at a time.
     pub peak: u64,
+    /// The longest that an arrival began after it was due.
+    pub lag: Duration,
 }
 
 /// What is left to do for one run.
@@ -148,6 +150,7 @@ impl Duty {
         }
         match &mut self.left {
             Left::Due { .. } => {
+                self.shape.lag = self.shape.lag.max(at.since(due));
                 let is_late = at.since(due) > LATE && self.excused_at < due;
                 self.shape.unexcused += u64::from(is_late);
             }
@@ -300,7 +303,10 @@ mod tests {
         duty.on_started(0, at(200), at(202));
         duty.on_ended(0);
         duty.look(at(202), 202 * MS, (false, 1));
-        assert_eq!(duty.shape(), Shape { peak: 1, ..Shape::default() });
+        assert_eq!(
+            duty.shape(),
+            Shape { peak: 1, lag: Duration::from_millis(2), ..Shape::default() }
+        );
         duty.look(at(300), 300 * MS, (false, 2));
         assert_eq!(duty.shape().unexcused, 1);
     }

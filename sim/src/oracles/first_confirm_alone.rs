@@ -3,7 +3,7 @@
 //!
 //! Watches the datacenters' logs, and confirmations from the step that gave them on, however long
 //! they wait for a record. Holds assignments, ends, and the last confirmation of each run by each
-//! manager. Speaks at every first confirmation.
+//! manager. Speaks at every first confirmation, and when a run is lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -46,7 +46,7 @@ struct Grant {
 impl Oracle for FirstConfirmAlone {
     const INV: Inv = Inv::FirstConfirmAlone;
 
-    fn on_manager_entry(&mut self, _: &View<'_>, entry: ManagerEntry<'_>) -> Judgement {
+    fn on_manager_entry(&mut self, view: &View<'_>, entry: ManagerEntry<'_>) -> Judgement {
         let ManagerEntry { datacenter, chosen, command } = entry;
         match command {
             ManagerCommand::Assign { shard, .. } => {
@@ -57,6 +57,11 @@ impl Oracle for FirstConfirmAlone {
                 self.ended.insert(key);
                 if *outcome == RunOutcome::Lost {
                     self.lost.insert(key, chosen.term);
+                    // By true time alone, whether or not the shard ever finds another worker.
+                    let nobody = (view.case.stranger(), Instant::ZERO);
+                    if let Some(grant) = self.unexpired(view, nobody, (&key, chosen.term)) {
+                        return broken(Self::INV, format!("{run:?} is lost and holds {grant:?}"));
+                    }
                 }
             }
             _ => {}

@@ -1,13 +1,16 @@
 //! leader-per-term: at most one node leads a group in a term, and a majority of the voters of its
-//! log has recorded durably that it votes for it.
+//! log has recorded durably that it votes for it. Nobody votes for a log that is older than its
+//! own, on which log-matching rests.
 //!
 //! Watches every step of a member. Holds who led in each term. Speaks when somebody leads anew.
 
 use std::collections::BTreeMap;
 
-use hyperscale_core::consensus::Member;
-use hyperscale_core::ids::{DiskId, Term};
+use hyperscale_core::consensus::{self, Body, Command, Member};
+use hyperscale_core::ids::{DiskId, Lsn, Term};
 use hyperscale_core::invariant::Inv;
+use hyperscale_core::journal::Record;
+use hyperscale_core::wire::Message;
 
 use super::{Judgement, Oracle, View, broken};
 use crate::ids::HostIx;
@@ -17,10 +20,41 @@ use crate::true_log::HardState;
 #[derive(Debug, Default)]
 pub(super) struct LeaderPerTerm {
     leaders: BTreeMap<(Group, Term), DiskId>,
+    /// Who was last asked for a vote by a candidate with an older log.
+    unworthy: Option<(HostIx, Term, DiskId)>,
 }
 
 impl Oracle for LeaderPerTerm {
     const INV: Inv = Inv::LeaderPerTerm;
+
+    fn on_received(
+        &mut self,
+        view: &View<'_>,
+        host: HostIx,
+        _: HostIx,
+        msg: &Message,
+    ) -> Judgement {
+        let asked = match msg {
+            Message::Gates(msg) => view.gate(host).and_then(|own| unworthy(own.group(), msg)),
+            Message::Managers(msg) => {
+                view.manager(host).and_then(|(_, own)| unworthy(own.group(), msg))
+            }
+            _ => None,
+        };
+        self.unworthy = asked.map(|(term, disk)| (host, term, disk));
+        Ok(())
+    }
+
+    fn on_appended(&mut self, _: &View<'_>, host: HostIx, _: Lsn, record: &Record) -> Judgement {
+        match record {
+            Record::HardState { term, vote: Some(vote) }
+                if self.unworthy == Some((host, *term, *vote)) =>
+            {
+                broken(Inv::LogMatching, format!("{host} votes for {vote:?}, whose log is older"))
+            }
+            _ => Ok(()),
+        }
+    }
 
     fn on_stepped(&mut self, view: &View<'_>, host: HostIx) -> Judgement {
         let Some(group) = view.case.layout.group_of(host) else { return Ok(()) };
@@ -52,6 +86,16 @@ impl Oracle for LeaderPerTerm {
         }
         Ok(())
     }
+}
+
+/// The term and the candidate, if one asks for a vote whose log is older than this member's.
+fn unworthy<C: Command>(
+    own: &consensus::Group<C>,
+    msg: &consensus::Message<C>,
+) -> Option<(Term, DiskId)> {
+    let Body::Vote { last, .. } = msg.body else { return None };
+    ((last.term, last.index) < (own.term_at(own.last())?, own.last()))
+        .then_some((msg.term, msg.from.disk))
 }
 
 /// Whether this disk holds durably that it votes so, or did when it was replaced.

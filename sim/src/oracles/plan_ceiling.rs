@@ -37,6 +37,11 @@ impl Oracle for PlanCeiling {
                 self.arrivals(view, workflow, peak)?;
             }
         }
+        if let Some(run) =
+            view.truth.runs.iter().find(|run| run.shape.lag > view.case.manager.late_max)
+        {
+            return broken(Self::INV, format!("{:?} caught up after {:?}", run.run, run.shape.lag));
+        }
         for (job, sent) in &view.truth.capped {
             let mut of_job =
                 view.sim_clients.iter().filter(|sim_client| sim_client.job == Some(*job));
