@@ -124,6 +124,7 @@ for gate in "${gates[@]}"; do
     if ((SECONDS >= ready_within)); then
       echo "not ready after $ready_within s; the logs are $state/*.log; $gate says:" >&2
       echo "$view" >&2
+      grep -H ' ERROR ' "$state"/*.log | tail -n 5 >&2 || true
       exit 1
     fi
     sleep 0.2

@@ -1,11 +1,13 @@
 //! `cluster init`, `join`, `replace` and `show`: the state directory of one gate or manager,
 //! offline.
 
-use std::net::{TcpStream, ToSocketAddrs};
+use std::io::{self, Read};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hyperscale_core::ids::{ClusterId, DiskId, NodeId};
+use hyperscale_core::wire::frame::MAGIC;
 use hyperscale_runtime::config::{self, VoterFile};
 use hyperscale_runtime::formation::{self, Founded, Founding, Standing};
 use hyperscale_runtime::store::Owner;
@@ -15,6 +17,9 @@ use crate::args::Formation;
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
+
+/// How long a peer has to show that it runs.
+const PATIENCE: Duration = Duration::from_millis(500);
 
 /// What a file says of its node.
 struct Subject {
@@ -62,7 +67,7 @@ fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
         return Err(invalid(message));
     }
     if how == Founding::Init
-        && let Some(Dial { node, addr }) = peers.iter().find(|peer| is_listening(peer))
+        && let Some(Dial { node, addr }) = peers.iter().find(|peer| is_running(peer))
     {
         return Err(invalid(format!(
             "peer {node} runs at {addr}, and `init` would found a second group beside it; nothing \
@@ -81,9 +86,18 @@ fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
 }
 
 /// Peers that are found by SRV records are not asked: a node that meets them withdraws then.
-fn is_listening(peer: &Dial) -> bool {
+fn is_running(peer: &Dial) -> bool {
     let mut found = peer.addr.trim_start_matches("dns://").to_socket_addrs().into_iter().flatten();
-    found.any(|addr| TcpStream::connect_timeout(&addr, Duration::from_secs(1)).is_ok())
+    found.any(|addr| greets(addr).unwrap_or(false))
+}
+
+/// A proxy accepts connections whether anybody is behind it or not; a node speaks first.
+fn greets(addr: SocketAddr) -> io::Result<bool> {
+    let mut stream = TcpStream::connect_timeout(&addr, PATIENCE)?;
+    stream.set_read_timeout(Some(PATIENCE))?;
+    let mut first = MAGIC.map(|_| 0);
+    stream.read_exact(&mut first)?;
+    Ok(first == MAGIC)
 }
 
 fn shown(subject: &Subject) -> Result<Vec<String>, Failure> {

@@ -1,8 +1,11 @@
 //! Bad input: one clear message, a documented exit code, no panic.
 
 use std::fs;
+use std::io::Write;
 use std::net::TcpListener;
 use std::process::{Command, Output};
+
+use hyperscale_core::wire::frame::MAGIC;
 
 fn run(binary: &str, args: &[&str]) -> (i32, String) {
     let Output { status, stderr, .. } = Command::new(binary).args(args).output().unwrap();
@@ -109,6 +112,7 @@ fn no_group_is_founded_beside_a_peer_that_runs() {
         peer.local_addr().unwrap()
     );
     fs::write(&config, text).unwrap();
+    std::thread::spawn(move || peer.accept().unwrap().0.write_all(&MAGIC));
     let form = |how| {
         run(
             env!("CARGO_BIN_EXE_hyperscale"),

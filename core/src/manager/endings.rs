@@ -18,7 +18,7 @@ use crate::input::Progress;
 use crate::machine::Cx;
 use crate::plan::{Executor, Lane, PlanTime, Share, Workflow};
 use crate::report::{Loss, LossKind, Numbers};
-use crate::wire::{Final, RunEnd};
+use crate::wire::{Final, RunBeat, RunEnd};
 
 /// By their clocks workers end a run so much before its time at most.
 const PUNCTUAL: Duration = Duration::from_secs(1);
@@ -42,6 +42,8 @@ pub(super) struct Open<'a> {
     pub(super) confirmed: bool,
     /// The first plan time at which a heartbeat listed it as running.
     pub(super) seen_from: Option<PlanTime>,
+    /// What it said when it began to wait, if its worker has heard nothing since.
+    pub(super) deaf: Option<RunBeat>,
     /// An arrival may start so late.
     pub(super) late_max: Duration,
 }
@@ -63,6 +65,7 @@ impl<'a> Open<'a> {
             ceiling: lease.ceiling,
             confirmed: lease.was_confirmed(),
             seen_from: lease.heard.from,
+            deaf: lease.heard.unheeding.filter(|_| lease.is_deaf()).map(|(_, beat)| beat),
             late_max: leases.late_max,
         })
     }
@@ -140,6 +143,13 @@ impl<'a> Open<'a> {
         let mut losses = Losses::new();
         self.declare(&mut losses, LossKind::Unreported, (cut, until), items);
         losses.iter_mut().for_each(|loss| loss.numbers = self.doubted(&progress));
+        // It will never have a last word in which to say so.
+        if let Some(RunBeat { plan_time: Some(from), progress: then, .. }) = self.deaf
+            && from < cut
+        {
+            let dropped = progress.dropped.saturating_sub(then.dropped);
+            self.declare(&mut losses, LossKind::Parked, (from, cut), dropped);
+        }
         ManagerCommand::EndRun {
             run: self.id,
             outcome: RunOutcome::Lost,
@@ -368,6 +378,7 @@ mod tests {
                 ceiling: 40,
                 confirmed: true,
                 seen_from: Some(joined),
+                deaf: None,
                 late_max: Duration::from_millis(100),
             };
             let ended = |open: &Open<'_>| {
@@ -417,6 +428,7 @@ mod tests {
             ceiling: 8,
             confirmed: true,
             seen_from: Some(PlanTime::ZERO),
+            deaf: None,
             late_max: Duration::ZERO,
         };
         let progress = Progress { next: 1, started: 1, ended: 0, ..Progress::default() };

@@ -92,8 +92,8 @@ pub(super) struct Heard {
     rate: u64,
     /// Its worker was stopping it when its last confirmation expired.
     is_doubted: bool,
-    /// Since when it is listed as waiting, although it is confirmed.
-    unheeding: Option<Instant>,
+    /// Since when it is listed as waiting although it is confirmed, and as what then.
+    pub(super) unheeding: Option<(Instant, RunBeat)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -260,7 +260,7 @@ impl Leases {
         }
         let waits =
             lease.was_confirmed && matches!(beat.state, RunState::Prepared | RunState::Parked);
-        lease.heard.unheeding = waits.then(|| lease.heard.unheeding.unwrap_or(at));
+        lease.heard.unheeding = waits.then(|| lease.heard.unheeding.unwrap_or((at, *beat)));
         let is_first = beat.plan_time.is_some() && before.is_none_or(|last| !last.has_plan_time);
         lease.heard.listed = Some(Listed {
             at,
@@ -454,7 +454,7 @@ impl Lease {
     /// Whether its worker is heard and does not hear: the run is lost once its lease is over.
     pub(super) fn is_deaf(&self) -> bool {
         let waited = self.heard.listed.zip(self.heard.unheeding);
-        waited.is_some_and(|(listed, since)| listed.at.since(since) > DEAF_AFTER)
+        waited.is_some_and(|(listed, (since, _))| listed.at.since(since) > DEAF_AFTER)
     }
 
     /// VUs at a plan time; in an open loop those that an arrival keeps busy, by the newest

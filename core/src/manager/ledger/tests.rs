@@ -5,7 +5,7 @@ use crate::ids::{BootId, GroupId, PartIx, RunId, ShardIx, WorkflowIx};
 use crate::input::Progress;
 use crate::manager::models::{Reported, Saved};
 use crate::plan::expression::Value;
-use crate::plan::{Handed, PerVuIterations, Workflow};
+use crate::plan::{ExternallyControlled, Handed, PerVuIterations, Workflow};
 use crate::stats::{Recorder, StepTotals, Totals};
 use crate::wire::encoded::Encoded;
 
@@ -419,4 +419,34 @@ fn a_successor_that_skips_items_or_comes_late_leaves_a_declared_gap() {
         ]);
         assert_eq!(log.0.workflow(WorkflowKey::of(shard(0))).unwrap().losses.len(), gaps);
     }
+}
+
+#[test]
+fn an_older_number_of_vus_does_not_replace_a_newer() {
+    let mut accept = accept();
+    let ManagerCommand::Accept { plan, .. } = &mut accept else { return };
+    let (duration, graceful_ramp_down) = (Duration::from_secs(9), Duration::ZERO);
+    let told = ExternallyControlled { vus: 1, max_vus: 9, duration, graceful_ramp_down };
+    plan.workflows[0].executor = Executor::ExternallyControlled(told);
+    let scale = |at, vus| ManagerCommand::Scale {
+        part: PART,
+        gate: GATE,
+        fence: fence(at),
+        workflow: FIRST,
+        vus,
+    };
+    Log::new(&[accept, begin(), scale(7, 3)]).ignores(&scale(6, 5));
+}
+
+#[test]
+fn a_run_answers_for_its_shard_from_its_first_reservation_on() {
+    let log = Log::new(&[
+        accept(),
+        begin(),
+        split(FIRST, 1),
+        assign(0, 0),
+        started(),
+        advanced(run(0, 4), 2, 4),
+    ]);
+    assert_eq!(log.0.shard(shard(0)).unwrap().open().unwrap().joined.second(), 2);
 }

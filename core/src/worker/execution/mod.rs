@@ -160,6 +160,7 @@ impl Execution {
             let Some(run) = self.edit(id) else { continue };
             if run.park() {
                 cx.count(Stat::RunParked);
+                tracing::warn!(run = ?id, "no manager confirms a run: its load is paused");
                 events.push(Event::Changed);
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use hyperscale_core::ids::{Fence, GroupId, JobId, PartId, RunId};
-use hyperscale_core::plan::{Plan, RequestStep, Step, When};
+use hyperscale_core::plan::{Plan, PlanTime, RequestStep, Step, When};
 use hyperscale_core::report::{LossKind, WorkflowStatus};
 use hyperscale_core::stat::Stat;
 use hyperscale_core::wire::{
@@ -162,7 +162,8 @@ fn a_worker_that_beats_and_hears_nothing_holds_neither_a_shard_nor_a_cancel() {
     for is_cancelled in [false, true] {
         let (mut rig, [mut deaf], run) = running();
         let mut other = Hand::new(2, 1);
-        deaf.list(run, RunState::Parked);
+        deaf.list(run, RunState::Parked).plan_time = Some(PlanTime::ZERO);
+        rig.hear(deaf.node, deaf.report(run, 1, 9, 0));
         if is_cancelled {
             rig.cancel(None);
         }
@@ -172,9 +173,12 @@ fn a_worker_that_beats_and_hears_nothing_holds_neither_a_shard_nor_a_cancel() {
             rig.beat(&mut other);
             rig.pass(millis(500));
         }
-        match is_cancelled {
-            true => assert!(matches!(rig.last_phase(), Some(PartPhase::Ended(_)))),
-            false => assert_eq!(rig.prepares()[0].0, other.node),
+        if is_cancelled {
+            let Some(PartPhase::Ended(result)) = rig.last_phase() else { panic!("it goes on") };
+            let parked = result.workflows[0].losses.iter().find(|of| of.kind == LossKind::Parked);
+            assert_eq!(parked.map(|of| (of.from.second(), of.until.second())), Some((0, 9)));
+        } else {
+            assert_eq!(rig.prepares()[0].0, other.node);
         }
     }
 }

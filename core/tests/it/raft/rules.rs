@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use hyperscale_core::consensus::{Body, Chunk, ConsensusConfig, Entry, Input, Payload, Position};
 use hyperscale_core::ids::{LogIndex, NodeId, Term};
+use hyperscale_core::limits::SUBMISSIONS_MAX;
 use hyperscale_core::stat::Stat;
 
 use super::cluster::{Cluster, MS};
-use super::host::Command;
+use super::host::{Command, command};
 
 const S: u64 = 1_000 * MS;
 
@@ -197,4 +198,70 @@ fn every_setting_is_taken_at_the_end_of_its_range_and_refused_beyond() {
     ] {
         assert_eq!(beyond.check().unwrap_err().field, format!("consensus.{field}"));
     }
+}
+
+#[test]
+fn a_later_boot_begins_with_its_first_submission_and_none_is_taken_during_a_handover() {
+    let mut desk = Desk::new();
+    let Desk { leader, member, .. } = desk;
+    let is_taken = |desk: &mut Desk, boot, first| {
+        let before = desk.cluster.group(leader).last();
+        let commands = vec![command(900 + boot * 10 + first)].try_into().unwrap();
+        desk.say((member, leader), 0, Body::Forward { boot, first, commands });
+        desk.cluster.group(leader).last() > before
+    };
+    let taken = [(2, 1), (3, 2), (1, 1)].map(|(boot, first)| is_taken(&mut desk, boot, first));
+    assert_eq!(taken, [true, false, false]);
+    desk.cluster.input(leader, Input::Transfer);
+    assert!(!is_taken(&mut desk, 2, 2));
+}
+
+#[test]
+fn a_piece_of_another_snapshot_of_the_same_size_does_not_go_on_with_the_first() {
+    let mut desk = Desk::new();
+    let (link, term) = ((desk.leader, desk.member), desk.last.term);
+    for (index, offset, wanted) in [(50, 0, 4), (51, 4, 0)] {
+        let (index, bytes) = (LogIndex::new(index), vec![0; 4].try_into().unwrap());
+        let chunk = Chunk { at: Position { term, index }, total: 30, offset, bytes };
+        let said = desk.say(link, 0, Body::Chunk { round: 1, chunk });
+        assert_eq!(said, [Body::Chunked { round: 1, index, wanted }]);
+    }
+}
+
+#[test]
+fn a_leader_keeps_its_lease_where_answers_take_longer_than_a_heartbeat() {
+    let Desk { mut cluster, leader, .. } = Desk::new();
+    cluster.heal();
+    cluster.weather.delay = (60 * MS, 70 * MS);
+    cluster.run(3 * S);
+    assert!(cluster.leads_at(leader));
+}
+
+#[test]
+fn a_leader_whose_disk_stalls_stands_down_though_nobody_outruns_it() {
+    let Desk { mut cluster, leader, member, other, .. } = Desk::new();
+    cluster.heal();
+    cluster.slow.extend([(leader, 60 * S), (member, 2 * S), (other, 2 * S)]);
+    cluster.propose(leader);
+    cluster.run(5_200 * MS);
+    assert!(!cluster.group(leader).leads());
+}
+
+#[test]
+fn a_retired_node_goes_as_soon_as_a_majority_of_the_others_answers() {
+    for (running, voters) in [([1, 2], 2), ([1, 3], 3)] {
+        let mut cluster = Cluster::new(42, 3, 3);
+        cluster.config.retired = vec![NodeId::new(3)];
+        running.into_iter().for_each(|node| cluster.boot(node));
+        cluster.run(5 * S);
+        assert_eq!(cluster.group(1).membership().voters.len(), voters);
+    }
+}
+
+#[test]
+fn submissions_leave_room_for_those_that_it_is_kept_for() {
+    let Desk { mut cluster, member, .. } = Desk::new();
+    cluster.submit(member);
+    let has_room = |kept| cluster.group(member).has_room_beside(SUBMISSIONS_MAX - kept);
+    assert_eq!([2, 1].map(has_room), [true, false]);
 }
