@@ -1,6 +1,10 @@
 //! What clients may ask of a gate and what they hear. The HTTP API and the simulator's clients
 //! speak this.
 
+mod admin;
+
+pub use admin::{Admin, AdminReply, CheckIn};
+
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -73,6 +77,8 @@ pub enum Command {
         /// How many.
         vus: u32,
     },
+    /// Something about the cluster itself.
+    Admin(Admin),
 }
 
 /// What a client hears.
@@ -118,6 +124,8 @@ pub enum Reply {
         /// How many.
         vus: u32,
     },
+    /// Something about the cluster itself.
+    Admin(AdminReply),
 }
 
 /// Why a command was not done. The state is unchanged unless the variant says otherwise.
@@ -180,6 +188,8 @@ pub enum Refusal {
     },
     /// The disk of this gate is full or hangs; nothing was done, ask another gate or later.
     DiskStalled,
+    /// A policy does not allow the job, for this reason.
+    Denied(String),
 }
 
 /// One line about a job.
@@ -199,6 +209,8 @@ pub struct JobSummary {
     pub position: Option<u32>,
     /// When it was submitted, began and ended.
     pub times: Times,
+    /// Who submitted it.
+    pub tenant: Tenant,
 }
 
 /// A job as a client sees it.

@@ -12,7 +12,7 @@ use crate::consensus::ConsensusConfig;
 use crate::gate::models::Retention;
 use crate::health::HealthConfig;
 use crate::ids::NodeId;
-use crate::plan::THREAD_ROOM;
+use crate::plan::{THREAD_ROOM, TargetRule};
 
 pub use error::ConfigError;
 pub use membership::MembershipConfig;
@@ -101,6 +101,8 @@ pub struct GateConfig {
     pub retention: Retention,
     /// Its stored files.
     pub files: FilesConfig,
+    /// Targets that get no load unless the cluster's policy allows them in the same words.
+    pub denied: Vec<TargetRule>,
 }
 
 /// What a gate takes from clients. The same for every gate.
@@ -127,6 +129,29 @@ impl Default for AdmissionConfig {
             lists: 100,
             queue_patience: Duration::from_secs(30),
         }
+    }
+}
+
+/// Whom a node talks to: the part of its configuration that may change while it runs.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Topology {
+    /// The other nodes that are or will be members of its group.
+    pub peers: Vec<NodeId>,
+    /// Nodes that are to be members no more.
+    pub retired: Vec<NodeId>,
+    /// For a gate all of them, for a worker its own.
+    pub datacenters: Vec<DatacenterConfig>,
+}
+
+impl Topology {
+    /// That of a member of this group.
+    pub fn of(group: &ConsensusConfig, datacenters: Vec<DatacenterConfig>) -> Self {
+        Self { peers: group.peers.clone(), retired: group.retired.clone(), datacenters }
+    }
+
+    /// The managers of its datacenters.
+    pub fn managers(&self) -> Vec<NodeId> {
+        self.datacenters.iter().flat_map(|datacenter| &datacenter.managers).copied().collect()
     }
 }
 
@@ -241,6 +266,7 @@ impl GateConfig {
             health: HealthConfig::default(),
             admission: AdmissionConfig::default(),
             retention: Retention::default(),
+            denied: Vec::new(),
             files: FilesConfig::ON_DISK,
         }
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::plan::Progress;
 
 use crate::api::{Command, Tenant};
+use crate::config::Topology;
 use crate::ids::{CallId, FileHash, JobId, Lsn, NodeId, RunId};
 use crate::plan::{PlanTime, StoredFile};
 use crate::stats::Totals;
@@ -53,6 +54,8 @@ pub enum Input {
     /// The time of a node that drains is nearly up: what it could not hand over ends now, so that
     /// what was measured is not lost with it.
     Quit,
+    /// Its file was read again, or the roster has changed.
+    Configured(Box<Topology>),
 }
 
 /// What became of a stored file.

@@ -232,6 +232,16 @@ pub const RELAYS_MAX: usize = 100;
 /// The highest incarnation; nobody refutes that often.
 pub const INCARNATION_MAX: u64 = 1 << 48;
 
+/// Machines of a cluster that `serve` runs.
+pub const MACHINES_MAX: usize = 2048;
+/// Tokens of its API.
+pub const TOKENS_MAX: usize = 1024;
+/// Tenants that have a policy of their own.
+pub const POLICIES_MAX: usize = 256;
+/// Rules of one list of targets.
+pub const TARGET_RULES_MAX: usize = 64;
+/// Encoded bytes of the gates' directory.
+pub const DIRECTORY_BYTES_MAX: usize = 1 << 20;
 /// Bytes of an idempotency key.
 pub const KEY_BYTES_MAX: usize = 128;
 
@@ -284,7 +294,8 @@ pub const GATE_LEDGER_MAX: usize = PLANS_LIVE_BYTES_MAX
     + RESULTS_LIVE_BYTES_MAX
     + JOB_HISTORY_BYTES_MAX
     + JOBS_LIVE_MAX * JOB_BYTES_MAX
-    + JOBS_FORGOTTEN_MAX * 60
+    + JOBS_FORGOTTEN_MAX * (70 + TENANT_BYTES_MAX)
+    + DIRECTORY_BYTES_MAX
     + KEYS_MAX * (KEY_BYTES_MAX + 20);
 /// Inputs that wait for one node.
 pub const INBOX_MAX: usize = 8192;

@@ -14,6 +14,7 @@ use crate::journal::{RecoverError, Recovered};
 use crate::rng::{Rng, Stream, Streams};
 use crate::stat::{Counters, Stat};
 use crate::time::Instant;
+use crate::vitals::Vitals;
 
 /// A synchronous state machine.
 pub trait Machine {
@@ -56,6 +57,14 @@ pub trait Role: Machine<Input = Input, Event = Infallible> + Sized {
 
     /// Whether an operator who asked the node to leave may end its process without harm.
     fn is_drained(&self) -> bool;
+
+    /// How it is at an instant of its clock.
+    fn vitals(&self, now: Instant) -> Vitals;
+
+    /// The last entry of its group's log and the last that is committed; without a group, 0 and 0.
+    fn log_ends(&self) -> (LogIndex, LogIndex) {
+        Default::default()
+    }
 }
 
 /// When and why a machine wants to be woken.

@@ -188,6 +188,7 @@ impl Client {
             Reply::Jobs(_)
             | Reply::Watching { .. }
             | Reply::Explained(_)
+            | Reply::Admin(_)
             | Reply::Scaled { .. }
             | Reply::Cluster(_)
             | Reply::Archived(_)

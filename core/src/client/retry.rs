@@ -21,6 +21,7 @@ pub fn retry_after(reply: &Reply) -> Option<Duration> {
         | Reply::Stats(_)
         | Reply::Archived(_)
         | Reply::Explained(_)
+        | Reply::Admin(_)
         | Reply::Cluster(_) => None,
     }
 }
@@ -51,6 +52,7 @@ pub fn is_retryable(reply: &Reply) -> bool {
             | Refusal::WorkflowEnded(_)
             | Refusal::NotEnded(_)
             | Refusal::AlreadyEnded(_)
+            | Refusal::Denied(_)
             | Refusal::PlanInvalid(_) => false,
         },
         Reply::Submitted { .. }
@@ -63,6 +65,7 @@ pub fn is_retryable(reply: &Reply) -> bool {
         | Reply::Stats(_)
         | Reply::Archived(_)
         | Reply::Explained(_)
+        | Reply::Admin(_)
         | Reply::Cluster(_) => false,
     }
 }

@@ -48,6 +48,7 @@ impl Configuration {
             members.members().any(|member| of_node(&member)) && !members.members().any(gives_way);
         let obstacles = [
             (!state.config().peers.contains(&from.node), "`peers` here does not list it"),
+            (state.config().retired.contains(&from.node), "it is retired"),
             (is_taken, "another disk of it is a member: it has to `cluster replace` that one"),
             (is_known_disk && !is_member, "its folder is a copy of another member's"),
         ];

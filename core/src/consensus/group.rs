@@ -16,6 +16,7 @@ use crate::journal::{LedgerSnapshot, RecoverError};
 use crate::limits::READS_MAX;
 use crate::machine::{Cx, Events, Machine, Wake};
 use crate::time::Instant;
+use crate::vitals::{GroupVitals, Trouble, Vitals};
 
 /// One member of a group.
 #[derive(Clone, Debug)]
@@ -169,9 +170,31 @@ impl<C: Command> Group<C> {
         self.state.log().term_at(index)
     }
 
-    /// The digest of the whole log.
-    pub fn chain_last(&self) -> u64 {
-        self.state.log().chain_last()
+    /// The commands of the log that are not known to be committed.
+    pub fn uncommitted(&self) -> impl Iterator<Item = (LogIndex, &C)> {
+        let entries = self.state.log().after(self.committed()).map(|slot| &slot.entry);
+        entries.filter_map(|entry| Some((entry.index, entry.command()?)))
+    }
+
+    /// How this member is.
+    pub fn vitals(&self, now: Instant) -> Vitals {
+        let troubles = [
+            (!self.raft.takes_part, Trouble::Withdrawn),
+            (self.is_stalled(), Trouble::Stalled),
+            (!self.state.is_voter(), Trouble::Joining),
+            (self.leader().is_none(), Trouble::Leaderless),
+        ];
+        let all = self.membership();
+        let members: Vec<_> = all.members().map(|one| (one.node, all.is_voter(one.disk))).collect();
+        let group = GroupVitals {
+            leads: self.leads_at(now),
+            term: self.term(),
+            committed: self.committed(),
+            members: members.try_into().unwrap_or_default(),
+            is_settled: self.state.log().membership_index() <= self.committed(),
+        };
+        let trouble = troubles.into_iter().find_map(|(holds, trouble)| holds.then_some(trouble));
+        Vitals { trouble, group: Some(group), ..Vitals::default() }
     }
 
     /// A digest of what recovery rebuilds.
@@ -182,7 +205,7 @@ impl<C: Command> Group<C> {
         all.value(&self.vote());
         all.value(self.membership());
         all.u64(self.last().get());
-        all.u64(self.chain_last());
+        all.u64(self.state.log().chain_last());
         all.finish()
     }
 

@@ -36,6 +36,13 @@ pub enum Input<C> {
     /// Hand leadership to another voter. `Event::StoodDown` follows at once if there is one that
     /// was heard of late; otherwise nothing happens.
     Transfer,
+    /// The configuration names other nodes.
+    Configured {
+        /// As `ConsensusConfig::peers`.
+        peers: Vec<NodeId>,
+        /// As `ConsensusConfig::retired`.
+        retired: Vec<NodeId>,
+    },
 }
 
 /// What a group tells its role.

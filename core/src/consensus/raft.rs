@@ -33,7 +33,7 @@ const FOUNDED_TWICE: &str = "it has founded a second one, while its peers go on 
 #[derive(Clone, Debug)]
 pub(super) struct Raft<C> {
     /// From the start on, unless its disk turns out to have forgotten something.
-    takes_part: bool,
+    pub(super) takes_part: bool,
     pub(super) election: Election,
     pub(super) durability: Durability,
     joining: Joining,
@@ -75,6 +75,9 @@ impl<C: Command> Raft<C> {
                 }
             }
             Input::Transfer => self.on_transfer(cx, state),
+            Input::Configured { peers, retired } => {
+                (state.config.peers, state.config.retired) = (peers, retired);
+            }
         }
         if self.takes_part && self.submissions.are_forgotten(state) {
             self.withdraw(cx, FORGOTTEN, state.me().disk);

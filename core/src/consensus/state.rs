@@ -30,8 +30,8 @@ use crate::wire::codec;
 /// What the disk of a member holds of its group.
 #[derive(Clone, Debug)]
 pub(super) struct State<C> {
-    /// What the member was booted with.
-    config: ConsensusConfig,
+    /// What the member was booted with; only `peers` and `retired` change.
+    pub(super) config: ConsensusConfig,
     me: Member,
     /// The group; 0 before it is known.
     group: GroupId,

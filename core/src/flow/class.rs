@@ -79,6 +79,7 @@ impl Class {
             | Command::CancelEverything(_)
             | Command::CancelWorkflow { .. }
             | Command::Scale { .. }
+            | Command::Admin(_)
             | Command::Cluster => Class::Control,
             Command::Submit { .. } => Class::Dispatch,
             Command::Status(_) | Command::Result(_) | Command::Watch { .. } => Class::Data,

@@ -33,7 +33,7 @@ use crate::wire::FileMessage;
 pub(super) struct Copies {
     files: Files,
     /// The other gates.
-    peers: Vec<NodeId>,
+    pub(super) peers: Vec<NodeId>,
     /// Of files that are here, who else has them.
     holders: BTreeMap<FileHash, BTreeSet<NodeId>>,
     /// Archives that are here, and of which the ledger was not told.
@@ -72,6 +72,7 @@ impl Copies {
             | Command::Scale { .. }
             | Command::Explain(_)
             | Command::Watch { .. }
+            | Command::Admin(_)
             | Command::Cluster => return None,
         };
         if plan.files().next().is_none() || replica.ledger().key(key).is_some() {

@@ -1,5 +1,5 @@
-//! The gates' ledger: jobs, idempotency keys and sessions. Changes only in [`GateLedger::apply`],
-//! which reads no clock.
+//! The gates' ledger: jobs, idempotency keys, sessions and the directory. Changes only in
+//! [`GateLedger::apply`], which reads no clock.
 //!
 //! An entry that an earlier one has overtaken (a begin after a cancel, a second end) changes
 //! nothing and says so, so that every replica folds the same log to the same state whatever was in
@@ -11,6 +11,7 @@
 
 mod applied;
 mod jobs;
+pub(super) mod quota;
 mod results;
 mod sessions;
 mod transitions;
@@ -22,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::models::{GateCommand, Job, Owner, PartEnd, Retention, Session};
 use crate::api::{Refusal, Tenant};
 use crate::bounded::BoundedMap;
+use crate::directory::Directory;
 use crate::ids::{JobId, LogIndex, NodeId, PartId};
 use crate::invariant::{Inv, Violation};
 use crate::limits::{JOBS_LIVE_MAX, KEYS_MAX, PLANS_LIVE_BYTES_MAX};
@@ -41,6 +43,8 @@ pub struct GateLedger {
     /// Keys of jobs below this one have been there for so long.
     aged: (JobId, Duration),
     sessions: SessionTable,
+    /// Machines, tokens and policies.
+    pub directory: Directory,
 }
 
 impl GateLedger {
@@ -132,6 +136,17 @@ impl GateLedger {
         self
     }
 
+    /// The jobs, with what is remembered of those that have left the history.
+    pub(super) fn table(&self) -> &JobTable {
+        &self.jobs
+    }
+
+    /// Its group is gone as of this entry: so are sessions, and whatever had not ended.
+    pub(super) fn abandon(&mut self, index: LogIndex, time: WallTime) {
+        self.sessions = SessionTable::default();
+        self.jobs.abandon(index, time);
+    }
+
     /// Changes the state by one committed entry.
     pub fn apply(&mut self, index: LogIndex, command: &GateCommand) -> Applied {
         if let Some((id, owner)) = command.acts_under()
@@ -197,6 +212,9 @@ impl GateLedger {
             GateCommand::Scale { job, workflow, vus } => self
                 .obey(*job, Applied::Scaled, |job| transitions::scale(job, index, *workflow, *vus)),
             GateCommand::Archive { job, file } => self.jobs.archive(*job, *file),
+            GateCommand::Amend(amendment) => {
+                Applied::Amended(self.directory.apply(index, amendment))
+            }
         }
     }
 
@@ -239,7 +257,9 @@ impl GateLedger {
         if let Some(known) = self.key(key) {
             return Applied::Known(known);
         }
-        if self.live_count() >= JOBS_LIVE_MAX || self.keys.is_full() {
+        // Its gate has asked already, without knowing what else was in flight.
+        let is_excess = quota::excess(&self.jobs, &self.directory, tenant, plan).is_some();
+        if self.live_count() >= JOBS_LIVE_MAX || self.keys.is_full() || is_excess {
             return Applied::Full;
         }
         let id = JobId::new(owner.fence.get());

@@ -12,6 +12,8 @@
 //! | `queue`, `health` | whose turn it is, and how every datacenter stands |
 //! | `reports`, `merge`, `stats` | what managers' reports mean, and what is shown of jobs |
 //! | `backpressure` | whether managers are to report less often |
+//! | `autopilot` | which machines carry the groups |
+//! | `backup`, `story` | how another cluster goes on from this one; what is logged |
 //! | `ledger`, `models`, `state` | what an entry changes |
 //! | `handlers` | whom a message concerns, and what names in calls stand for |
 //!
@@ -21,7 +23,9 @@
 //! while its session lasts, under the fence that gave it the job (owner-single). Sessions, owners,
 //! turns and the age of keys are the leader's: it proposes them.
 
+mod autopilot;
 mod backpressure;
+mod backup;
 mod clients;
 mod copies;
 mod dispatch;
@@ -39,10 +43,11 @@ mod routing;
 mod sessions;
 mod state;
 mod stats;
+mod story;
 mod verdict;
 
 use crate::api::{Refusal, Reply};
-use crate::config::GateConfig;
+use crate::config::{GateConfig, Topology};
 use crate::consensus::{Group, Input as GroupInput};
 use crate::flow::Level;
 use crate::ids::{Boot, JobId, LogIndex, NodeId, WorkflowIx};
@@ -55,7 +60,9 @@ use crate::plan::StoredFile;
 use crate::replica::{Event, Replica};
 use crate::stat::Stat;
 use crate::time::Instant;
+use crate::vitals::{Trouble, Vitals};
 use crate::wire::{Message, ToGate};
+pub use backup::Backup;
 use clients::{Call, Clients};
 use copies::Copies;
 use jobs::Jobs;
@@ -182,6 +189,14 @@ impl Gate {
         clients.ageing.on_wake(cx, replica);
     }
 
+    fn on_configured(&mut self, cx: &mut Cx<'_>, topology: Topology) {
+        let Topology { peers, retired, datacenters } = topology;
+        self.jobs.health.on_configured(&datacenters);
+        self.copies.peers.clone_from(&peers);
+        self.peers.on_members(cx, membership::Input::Seeds(peers.clone()));
+        self.replica.tell(cx, GroupInput::Configured { peers, retired });
+    }
+
     /// This gate acts under the session that lasts at this instant.
     fn judge_session(&mut self, cx: &mut Cx<'_>) {
         let session = self.peers.session(cx.now(), &self.replica);
@@ -229,6 +244,7 @@ impl Gate {
             }
             Event::Applied { index, command, outcome, seq } => {
                 let entry = Entry { index, command: &command, outcome, seq };
+                story::tell(replica, entry);
                 if let Applied::Archived(job) = outcome {
                     copies.on_archived(cx, replica.ledger(), job);
                 }
@@ -280,6 +296,7 @@ impl Machine for Gate {
             Input::Unknown { .. } => cx.count(Stat::MessageUnknown),
             Input::File(news) => self.copies.on_news(cx, &mut self.replica, news),
             Input::Drain | Input::Quit => self.peers.drain(),
+            Input::Configured(topology) => self.on_configured(cx, *topology),
         }
         self.settle(cx);
         if self.is_drained() {
@@ -335,5 +352,15 @@ impl Role for Gate {
     fn is_drained(&self) -> bool {
         let is_over = self.peers.has_handed_over(&self.replica) && self.clients.is_answered();
         is_over || (self.peers.leaves_nobody(&self.replica) && self.leads() && self.is_idle())
+    }
+
+    fn vitals(&self, now: Instant) -> Vitals {
+        let vitals = self.group().vitals(now);
+        let trouble = self.peers.is_draining().then_some(Trouble::Draining).or(vitals.trouble);
+        Vitals { trouble, work: self.ledger().live_count(), files: self.files().count(), ..vitals }
+    }
+
+    fn log_ends(&self) -> (LogIndex, LogIndex) {
+        (self.group().last(), self.group().committed())
     }
 }

@@ -61,7 +61,7 @@ impl Peers {
 
     pub(super) fn on_members(&mut self, cx: &mut Cx<'_>, input: membership::Input) {
         for event in self.membership.handle(cx, input) {
-            tracing::info!(?event, "membership");
+            event.log();
         }
     }
 

@@ -423,9 +423,9 @@ fn order(ledger: &GateLedger, is_held: impl Fn(JobId, &Job) -> bool) -> Vec<JobI
         jobs.sort_by_key(|(id, _)| (Reverse(rank(ledger, *id)), *id));
     }
     let mut last: BTreeMap<&Tenant, LogIndex> = BTreeMap::new();
-    for (_, job) in ledger.jobs().filter(|(_, job)| tenants.contains_key(&job.tenant)) {
-        let newest = last.entry(&job.tenant).or_default();
-        *newest = job.admitted.unwrap_or_default().max(*newest);
+    for (tenant, turn) in ledger.table().turns().filter(|(of, _)| tenants.contains_key(of)) {
+        let newest = last.entry(tenant).or_default();
+        *newest = turn.max(*newest);
     }
     let mut places = Vec::new();
     for (tenant, jobs) in &tenants {

@@ -28,6 +28,7 @@ pub(super) fn summary(id: JobId, job: &Job) -> JobSummary {
         thresholds_failed: job.kept.as_ref().is_some_and(|kept| kept.has_failed_threshold),
         position: None,
         times,
+        tenant: job.tenant.clone(),
     }
 }
 

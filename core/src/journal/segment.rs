@@ -22,7 +22,7 @@ use crate::fixed::{take, take_u16, take_u32, take_u64};
 /// The first four bytes of a segment.
 pub const MAGIC: [u8; 4] = *b"HYSJ";
 /// The format version of segments and snapshots.
-pub const VERSION: u16 = 11;
+pub const VERSION: u16 = 12;
 /// Bytes of a segment's header.
 pub const HEADER_LEN: usize = 52;
 /// Bytes of a record before its payload.

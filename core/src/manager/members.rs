@@ -49,7 +49,7 @@ impl Members {
     /// Takes an input.
     pub(super) fn handle(&mut self, cx: &mut Cx<'_>, input: Input) {
         for event in self.all.handle(cx, input) {
-            tracing::info!(?event, "membership");
+            event.log();
         }
     }
 

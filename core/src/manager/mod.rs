@@ -22,6 +22,7 @@
 //! | `endings`, `stats` | what a run and a workflow contributed, and what is declared missing |
 //! | `sync`, `windows`, `verdicts`, `pressure` | what gates and workers are told, and how often |
 //! | `deadlines`, `timeouts` | job time and what it ends |
+//! | `story` | what is logged |
 //! | `schedule` | when workflows start that wait for others elsewhere, if no gate says so |
 //!
 //! Does not do: elections and replication (`consensus`), snapshots (`replica`), discovery.
@@ -54,6 +55,7 @@ mod saving;
 mod schedule;
 mod scheduling;
 mod stats;
+mod story;
 mod sync;
 mod timeouts;
 mod uplink;
@@ -69,7 +71,7 @@ pub use models::{ManagerCommand, RunOutcome};
 
 pub use workflow_lifecycle::may_move;
 
-use crate::config::ManagerConfig;
+use crate::config::{ManagerConfig, Topology};
 use crate::consensus::{Group, Input as GroupInput};
 use crate::files::Files;
 use crate::ids::{Boot, LogIndex, NodeId, PartId, RunId, WorkflowIx};
@@ -82,6 +84,7 @@ use crate::plan::PlanTime;
 use crate::replica::Event;
 use crate::stat::Stat;
 use crate::time::Instant;
+use crate::vitals::{Trouble, Vitals};
 use crate::wire::{Message, ToManager};
 
 use departure::Departure;
@@ -208,6 +211,9 @@ impl Manager {
                     self.leader = Leader::new(&self.config);
                 }
                 Some(Event::Applied { index, command, outcome, .. }) if self.leads() => {
+                    if outcome == Applied::Changed {
+                        story::tell(index, &command);
+                    }
                     self.leader.on_applied(cx, &mut self.log, index, &command, outcome);
                 }
                 Some(
@@ -244,6 +250,11 @@ impl Machine for Manager {
             Input::Durable(lsn) => self.log.tell(cx, GroupInput::Durable(lsn)),
             Input::Received { from, msg } => self.on_received(cx, from, *msg),
             Input::Drain | Input::Quit => self.departure.on_drain(cx.now(), &self.log),
+            Input::Configured(topology) => {
+                let Topology { peers, retired, .. } = *topology;
+                self.members.handle(cx, membership::Input::Seeds(peers.clone()));
+                self.log.tell(cx, GroupInput::Configured { peers, retired });
+            }
             Input::File(news) => {
                 // Nobody counts on what a manager has: who asks hears that it lacks it.
                 let _ = self.files.on_news(cx, news);
@@ -323,5 +334,15 @@ impl Role for Manager {
             true => self.departure.is_free() && !leads,
             false => self.departure.is_asked() && self.is_idle(),
         }
+    }
+
+    fn vitals(&self, now: Instant) -> Vitals {
+        let vitals = self.group().vitals(now);
+        let trouble = self.departure.is_asked().then_some(Trouble::Draining).or(vitals.trouble);
+        Vitals { trouble, work: self.ledger().parts().count(), ..vitals }
+    }
+
+    fn log_ends(&self) -> (LogIndex, LogIndex) {
+        (self.group().last(), self.group().committed())
     }
 }

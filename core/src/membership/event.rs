@@ -18,3 +18,16 @@ pub enum Event {
     /// Nothing is known of it any more.
     Removed(NodeId),
 }
+
+impl Event {
+    /// Operators hear of a node that is gone; the rest is for who debugs.
+    pub fn log(self) {
+        match self {
+            Self::Died(node) => tracing::info!(%node, "a node does not answer"),
+            Self::Left(node) => tracing::info!(%node, "a node has left in order"),
+            Self::Confirmed(_) | Self::Suspected(_) | Self::Refuted(_) | Self::Removed(_) => {
+                tracing::debug!(event = ?self, "membership");
+            }
+        }
+    }
+}

@@ -75,6 +75,8 @@ pub enum Input {
     Beats(Duration),
     /// This node leaves.
     Leave,
+    /// These are the nodes that it knows by name.
+    Seeds(Vec<NodeId>),
 }
 
 /// A member, read-only.
@@ -189,6 +191,16 @@ impl Membership {
             self.add_seed(cx.now(), seed);
             self.detector.reach_out(cx, &mut self.list, seed);
         }
+    }
+
+    fn on_seeds(&mut self, cx: &mut Cx<'_>, seeds: Vec<NodeId>) {
+        for seed in seeds.iter().copied() {
+            if self.standing(seed).is_none() {
+                self.add_seed(cx.now(), seed);
+                self.detector.reach_out(cx, &mut self.list, seed);
+            }
+        }
+        self.seeds = seeds;
     }
 
     /// Knows a seed by name alone.
@@ -390,6 +402,7 @@ impl Machine for Membership {
             Input::Heard { node, life } => self.on_heard(cx, node, life),
             Input::Beats(interval) => self.beats.expect(cx.now(), interval),
             Input::Leave => self.on_leave(cx),
+            Input::Seeds(seeds) => self.on_seeds(cx, seeds),
         }
         self.wake = self.earliest();
         std::mem::take(&mut self.list.events)

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::names::Names;
 use super::proxy::Proxy;
+use super::targets::Targets;
 use super::tls::Tls;
 use crate::bounded::BoundedVec;
 use crate::limits;
@@ -56,6 +57,8 @@ pub struct Http {
     pub names: Names,
     /// The methods and messages of gRPC, as a `FileDescriptorSet`.
     pub descriptors: BoundedVec<u8, { limits::DESCRIPTORS_BYTES_MAX }>,
+    /// Where the cluster lets it go.
+    pub targets: Targets,
 }
 
 impl Default for Http {
@@ -70,6 +73,7 @@ impl Default for Http {
             resend_on_close: false,
             tls: Tls::default(),
             no_cookies_reset: false,
+            targets: Targets::default(),
             other_hosts: BoundedVec::new(),
             names: Names::default(),
             descriptors: BoundedVec::new(),

@@ -50,6 +50,7 @@ mod slice;
 mod split;
 mod step;
 mod talk;
+mod targets;
 mod template;
 pub mod threshold;
 mod time;
@@ -94,6 +95,7 @@ pub use step::{
     Block, Body, BodyCoding, BodyKind, Check, DIGEST, Record, RequestStep, Rule, Step, Stop,
 };
 pub use talk::{Family, Talk, Word};
+pub use targets::{Lookup, TargetList, TargetRule, Targets, split_port};
 pub use template::{Piece, Template};
 pub use time::PlanTime;
 pub use tls::{Pem, Tls, TlsIdentity, TlsVersion};

@@ -45,6 +45,8 @@ use crate::machine::{Cx, Events, Machine, Role, Wake};
 use crate::membership::{self, MemberRole, Membership};
 use crate::stat::Stat;
 use crate::time::Instant;
+use crate::vitals::{Trouble, Vitals};
+use crate::wire::RunState;
 use backpressure::Backpressure;
 use execution::Execution;
 use guard::Guard;
@@ -107,7 +109,7 @@ impl Worker {
 
     fn on_members(&mut self, cx: &mut Cx<'_>, input: membership::Input) {
         for event in self.membership.handle(cx, input) {
-            tracing::info!(?event, "membership");
+            tracing::debug!(?event, "membership");
         }
     }
 
@@ -188,6 +190,11 @@ impl Machine for Worker {
                 self.execute(cx, execution::Input::Drain);
                 self.execute(cx, execution::Input::EndAll);
             }
+            Input::Configured(topology) => {
+                self.registry.on_managers(topology.managers());
+                self.supply.managers = topology.managers();
+                self.on_members(cx, membership::Input::Seeds(topology.managers()));
+            }
             Input::Sampled(sample) => self.guard(cx, guard::Input::Sampled(sample)),
             Input::Unknown { .. } => cx.count(Stat::MessageUnknown),
             Input::Durable(_) | Input::Called { .. } => cx.count(Stat::InputForeign),
@@ -250,7 +257,7 @@ impl Role for Worker {
         self.check()?;
         self.execution.check_all()?;
         let strays = self.sync.finals().filter(|run| self.execution.is_live(*run)).count();
-        let ended = self.runs().filter(|view| view.state == crate::wire::RunState::Ended);
+        let ended = self.runs().filter(|view| view.state == RunState::Ended);
         let silent = ended.filter(|view| !self.sync.has_final(view.run)).count();
         if strays + silent > 0 {
             let detail = format!("{strays} last words of live runs, {silent} ended without one");
@@ -269,5 +276,17 @@ impl Role for Worker {
 
     fn is_drained(&self) -> bool {
         self.execution.is_draining() && self.execution.is_idle()
+    }
+
+    fn vitals(&self, now: Instant) -> Vitals {
+        let unanswered = self.registry.is_unanswered(now).then_some(Trouble::Unanswered);
+        let issuing =
+            self.runs().filter(|run| matches!(run.state, RunState::Running | RunState::Parked));
+        Vitals {
+            trouble: self.execution.is_draining().then_some(Trouble::Draining).or(unanswered),
+            work: self.runs().count(),
+            lease_margin: issuing.filter_map(|run| Some(run.until?.since(now))).min(),
+            ..Vitals::default()
+        }
     }
 }

@@ -80,6 +80,19 @@ impl Registry {
         self.managers.contains(&manager)
     }
 
+    /// These are told from here on.
+    pub(super) fn on_managers(&mut self, managers: Vec<NodeId>) {
+        self.leader.take_if(|leader| !managers.contains(leader));
+        self.managers = managers;
+        self.hasten();
+    }
+
+    /// Whether an answer is overdue even for a worker without runs.
+    pub(super) fn is_unanswered(&self, now: Instant) -> bool {
+        let due = self.lease.heartbeat_interval().saturating_mul(IDLE_ANSWERED_EVERY);
+        self.leader.is_none() || now.since(self.answered) > due.saturating_add(self.lease.ttl)
+    }
+
     /// When a heartbeat was sent; `None` if it was not, or too long ago.
     pub(super) fn sent_at(&self, seq: u64) -> Option<Instant> {
         let back = usize::try_from(self.seq.checked_sub(seq)?).ok()?;

@@ -16,7 +16,7 @@ use crate::plan::{Slice, StoredFile};
 pub(super) struct Supply {
     pub(super) files: Files,
     needs: BTreeMap<RunId, Vec<StoredFile>>,
-    managers: Vec<NodeId>,
+    pub(super) managers: Vec<NodeId>,
 }
 
 impl Supply {

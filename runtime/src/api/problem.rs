@@ -87,6 +87,10 @@ impl Problem {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", "The request is malformed", detail)
     }
 
+    fn denied(why: String) -> Self {
+        Self::new(StatusCode::FORBIDDEN, "denied", "A policy does not allow the job", why)
+    }
+
     fn stalled() -> Self {
         let detail = "the disk of this gate is full or hangs";
         Self::unavailable("disk-stalled", "The gate cannot write", detail)
@@ -238,6 +242,7 @@ impl From<Refusal> for Problem {
                 let detail = "the gate takes no new jobs";
                 Self::unavailable("draining", "The gate is draining", detail)
             }
+            Refusal::Denied(why) => Self::denied(why),
             Refusal::DiskStalled => Self::stalled(),
             Refusal::OutcomeUnknown => {
                 let detail = "it may or may not have been done, retry with the same key";

@@ -219,6 +219,7 @@ async fn jobs_are_listed_shown_and_cancelled_by_either_form_of_id() {
         Command::List => Reply::Jobs(vec![core_api::JobSummary {
             degraded: false,
             thresholds_failed: true,
+            tenant: Tenant::truncated("shop"),
             job: JobId::new(17),
             name: "checkout".to_owned(),
             status: JobStatus::TimedOut,

@@ -5,6 +5,7 @@ use hyperscale_core::effect::FileOrder;
 use hyperscale_core::ids::{Boot, CallId, JobId, LogIndex, NodeId};
 use hyperscale_core::journal::{RecoverError, Recovered};
 use hyperscale_core::machine::{Cx, Events, Machine, Wake};
+use hyperscale_core::vitals::Vitals;
 use hyperscale_core::wire::Message;
 
 use super::*;
@@ -59,6 +60,10 @@ impl Role for Flooded {
 
     fn is_drained(&self) -> bool {
         self.wakes > 3
+    }
+
+    fn vitals(&self, _: Instant) -> Vitals {
+        Vitals::default()
     }
 }
 

@@ -55,6 +55,7 @@ impl History {
             | Command::List
             | Command::Watch { .. }
             | Command::Stats { .. }
+            | Command::Admin(_)
             | Command::Cluster => None,
         };
         if let Command::Cancel(job) = command {

@@ -165,6 +165,7 @@ impl SimClient {
             | Reply::Archived(_)
             | Reply::Explained(_)
             | Reply::Scaled { .. }
+            | Reply::Admin(_)
             | Reply::Cluster(_) => {}
         }
         self.take(now, Input::Reply { attempt, reply: Box::new(reply) })

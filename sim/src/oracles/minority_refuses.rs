@@ -79,7 +79,11 @@ impl MinorityRefuses {
             | Reply::Explained(_)
             | Reply::Archived(_)
             | Reply::Result(_) => called.saturating_sub(lease_ns(view)),
-            Reply::Refused(_) | Reply::Watching { .. } | Reply::Cluster(_) | Reply::Stats(_) => {
+            Reply::Refused(_)
+            | Reply::Watching { .. }
+            | Reply::Cluster(_)
+            | Reply::Admin(_)
+            | Reply::Stats(_) => {
                 view.judge(1);
                 return Ok(());
             }

@@ -299,6 +299,7 @@ fn answer(reply: Reply) -> Answer {
         | Reply::Scaled { .. }
         | Reply::Cluster(_)
         | Reply::Archived(_)
+        | Reply::Admin(_)
         | Reply::Stats(_) => Answer::Silent,
     }
 }
@@ -319,6 +320,7 @@ fn why(refusal: &Refusal) -> &'static str {
         Refusal::NotEnded(_) => "not-ended",
         Refusal::AlreadyEnded(_) => "already-ended",
         Refusal::Full => "full",
+        Refusal::Denied(_) => "denied",
         Refusal::PlanInvalid(_) => "plan-invalid",
         Refusal::NotReady => "not-ready",
         Refusal::DiskStalled => "disk-stalled",

@@ -1,23 +1,23 @@
 //! Which calls this gate takes, and which submissions become jobs.
 //!
 //! Before anything else `flow` says whether a call is taken. A submission is refused while the gate
-//! drains or does not know its datacenters, and when its plan names what the gate does not know.
-//! `registry` judges its key. What is left needs an entry, which says for how many jobs there
-//! surely is room.
+//! drains or does not know its datacenters, and when its plan names what the gate does not know or
+//! a policy does not allow. `registry` judges its key. What is left needs an entry, which says for
+//! how many jobs there surely is room.
 
 use super::calls::Call;
 use super::registry::{Intake, Registry, count};
 use crate::api::{FlowView, Refusal, Reply, Tenant};
-use crate::config::AdmissionConfig;
+use crate::config::{AdmissionConfig, GateConfig};
 use crate::flow::{Class, Credits, Flow, Limits};
 use crate::gate::jobs::Jobs;
-use crate::gate::ledger::GateLedger;
+use crate::gate::ledger::{GateLedger, quota};
 use crate::gate::models::GateCommand;
 use crate::gate::peers::Peers;
 use crate::ids::CallId;
 use crate::limits::SUBMISSIONS_RESERVED;
 use crate::machine::Cx;
-use crate::plan::Plan;
+use crate::plan::{Lookup, Plan, TargetRule, Targets, Way, split_port};
 use crate::replica::Replica;
 use crate::time::Instant;
 
@@ -26,6 +26,7 @@ use crate::time::Instant;
 pub(super) struct Admission {
     pub(super) flow: Flow,
     pub(super) registry: Registry,
+    denied: Vec<TargetRule>,
 }
 
 /// What a client submits.
@@ -38,10 +39,14 @@ pub(super) struct Submission {
 }
 
 impl Admission {
-    pub(super) fn new(config: &AdmissionConfig) -> Self {
-        let AdmissionConfig { submissions, questions, lists, .. } = *config;
+    pub(super) fn new(config: &GateConfig) -> Self {
+        let AdmissionConfig { submissions, questions, lists, .. } = config.admission;
         let limits = Limits { dispatch: submissions, data: questions, telemetry: lists };
-        Self { flow: Flow::new(limits), registry: Registry::default() }
+        Self {
+            flow: Flow::new(limits),
+            registry: Registry::default(),
+            denied: config.denied.clone(),
+        }
     }
 
     /// A client asks. Why the gate does not take the call, if it does not. Control is always taken.
@@ -79,12 +84,15 @@ impl Admission {
         let Submission { call, tenant, key, plan } = submission;
         let (now, ledger) = (cx.now(), replica.ledger());
         let is_new = ledger.key(&key).is_none();
+        let targets = ledger.directory.targets(&tenant, &self.denied);
         let refusal = if is_new && peers.is_draining() {
             Some(Refusal::Draining)
         } else if jobs.health.is_empty() {
             Some(Refusal::NotReady)
         } else if is_new {
-            jobs.health.refusal(now, &plan)
+            let excess = || quota::excess(ledger.table(), &ledger.directory, &tenant, &plan);
+            let denied = denial(&targets, &plan).or_else(excess).map(Refusal::Denied);
+            denied.or_else(|| jobs.health.refusal(now, &plan))
         } else {
             None
         };
@@ -92,7 +100,7 @@ impl Admission {
             Some(refusal) => Intake::Answered(Reply::Refused(refusal)),
             None => self.registry.on_submit(ledger, call, key, plan),
         };
-        let (key, plan_digest, plan) = match intake {
+        let (key, plan_digest, mut plan) = match intake {
             Intake::Answered(reply) => {
                 count(cx, &reply);
                 return Some(reply);
@@ -100,6 +108,8 @@ impl Admission {
             Intake::Joined => return None,
             Intake::New { key, plan_digest, plan } => (key, plan_digest, plan),
         };
+        // After the digest: who repeats a submission finds the job, whatever has changed since.
+        plan.http.targets = targets;
         let slots = jobs.slots(now, ledger, &plan, self.registry.coming());
         let session = jobs.session().unwrap_or_default();
         let time = jobs.dispatch.fulfilment.time(now);
@@ -134,4 +144,20 @@ impl Admission {
             ..self.flow.view(now, credits)
         }
     }
+}
+
+/// Why a host of the plan gets no load, as far as that is known before names are resolved.
+fn denial(targets: &Targets, plan: &Plan) -> Option<String> {
+    plan.hosts().into_iter().find_map(|url| {
+        let (scheme, authority) = url.split_once("://")?;
+        let (host, port) = split_port(authority);
+        let usual = if scheme.eq_ignore_ascii_case("https") { 443 } else { 80 };
+        let port = port.map_or(Ok(usual), str::parse).ok()?;
+        let (port, lookup) = match plan.http.names.own(host, port) {
+            Some(Way::Address(address, other)) => (other.unwrap_or(port), Lookup::Given(*address)),
+            Some(Way::Socket(_)) => (port, Lookup::Socket),
+            None => (port, Lookup::Pending),
+        };
+        targets.check(host, port, lookup).err()
+    })
 }

@@ -7,6 +7,7 @@
 //!
 //! Invariants: job-once, control-never-shed. Does not do: decide whose turn it is (`queue`).
 
+mod admin;
 mod admission;
 mod ageing;
 mod calls;
@@ -17,13 +18,14 @@ mod registry;
 pub(super) use calls::Call;
 pub(super) use cancellation::{Scope, What};
 
+use super::autopilot::Autopilot;
 use super::handlers::{named_end, scalable};
 use super::jobs::Jobs;
 use super::ledger::{Applied, GateLedger};
 use super::models::GateCommand;
 use super::peers::Peers;
 use super::state::{Committed, Entry};
-use crate::api::{Command, Refusal, Reply};
+use crate::api::{Admin, AdminReply, Command, Refusal, Reply};
 use crate::config::GateConfig;
 use crate::consensus::Input;
 use crate::flow::{Class, Level};
@@ -47,14 +49,16 @@ pub(super) struct Clients {
     pub(super) ageing: Ageing,
     calls: Calls,
     pub(super) cancellation: Cancellation,
+    autopilot: Autopilot,
 }
 
 impl Clients {
     pub(super) fn new(config: &GateConfig) -> Self {
         Self {
-            admission: Admission::new(&config.admission),
+            admission: Admission::new(config),
             ageing: Ageing::new(config.retention),
             calls: Calls::default(),
+            autopilot: Autopilot::default(),
             cancellation: Cancellation::default(),
         }
     }
@@ -90,6 +94,7 @@ impl Clients {
         let is_led = is_known && group.leader().is_some();
         let is_at_once = match &call.command {
             Command::Cluster => true,
+            Command::Admin(asked) => matches!(asked, Admin::CheckIn(..) | Admin::Survey),
             Command::Submit { key, .. } => is_led && ledger.key(key).is_none(),
             Command::Cancel(job) => {
                 let live = ledger.job(*job).filter(|job| !job.status.is_terminal());
@@ -172,6 +177,9 @@ impl Clients {
                 };
                 refusal.map(Reply::Refused)
             }
+            Command::Admin(asked) => {
+                admin::serve(cx, replica, &mut self.autopilot, (&mut self.calls, call), asked)
+            }
             Command::List => Some(questions::list(committed.ledger)),
             Command::Status(job) => Some(questions::status(cx.now(), committed, jobs, job)),
             Command::Result(job) => Some(questions::result(committed, job)),
@@ -222,6 +230,10 @@ impl Clients {
             } else {
                 Reply::Refused(entry.outcome.refusal(job))
             };
+            self.calls.on_committed(seq).map(|call| (call, reply)).into_iter().collect()
+        } else if let Applied::Amended(outcome) = entry.outcome {
+            let reply =
+                Reply::Admin(outcome.map_or_else(AdminReply::Objected, |()| AdminReply::Done));
             self.calls.on_committed(seq).map(|call| (call, reply)).into_iter().collect()
         } else {
             Vec::new()

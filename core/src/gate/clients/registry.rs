@@ -158,6 +158,7 @@ pub(super) fn count(cx: &mut Cx<'_>, reply: &Reply) {
         | Reply::Stats(_)
         | Reply::Archived(_)
         | Reply::Explained(_)
+        | Reply::Admin(_)
         | Reply::Cluster(_) => {}
     }
 }

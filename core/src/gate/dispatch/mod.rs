@@ -181,6 +181,7 @@ impl Dispatch {
             | Applied::Known(_)
             | Applied::AlreadyEnded(_)
             | Applied::Forgot
+            | Applied::Amended(_)
             | Applied::Enrolled(_)
             | Applied::Expired(_)
             | Applied::Archived(_)

@@ -72,6 +72,16 @@ impl Datacenter {
         }
     }
 
+    /// It has these managers; what is known of those that stay is kept.
+    pub(super) fn on_managers(&mut self, managers: &[NodeId]) {
+        let places: Vec<_> = managers.iter().map(|manager| self.place_of(*manager)).collect();
+        let breakers = places.iter().map(|place| self.breakers.get((*place)?).cloned());
+        self.breakers = breakers.map(Option::unwrap_or_default).collect();
+        self.roll.on_managers(&places);
+        self.leader.take_if(|leader| !managers.contains(leader));
+        self.config.managers = managers.to_vec();
+    }
+
     pub(super) fn place_of(&self, manager: NodeId) -> Option<usize> {
         self.config.managers.iter().position(|node| *node == manager)
     }

@@ -69,6 +69,20 @@ impl Health {
         }
     }
 
+    /// These are the datacenters from here on. One that keeps none of its managers has another
+    /// group, of whose terms nothing is known.
+    pub(super) fn on_configured(&mut self, datacenters: &[DatacenterConfig]) {
+        let mut before = std::mem::take(&mut self.datacenters);
+        for config in datacenters {
+            let stays =
+                |dc: &Datacenter| config.managers.iter().any(|of| dc.place_of(*of).is_some());
+            let known = before.iter().position(|dc| dc.config.name == config.name && stays(dc));
+            let mut dc = known.map_or_else(|| Datacenter::of(config), |at| before.swap_remove(at));
+            dc.on_managers(&config.managers);
+            self.datacenters.push(dc);
+        }
+    }
+
     /// Asks every manager what it has, once a second.
     pub(super) fn on_wake(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now();
@@ -316,7 +330,7 @@ fn alert(cx: &mut Cx<'_>, dc: &Datacenter, judged: &Judged, config: &HealthConfi
     if let Some(before) = registration {
         cx.count(Stat::RegistrationMoved);
         let (before, now) = (before.name(), standing.registration.name());
-        tracing::info!(datacenter = %name, before, now, "registration");
+        tracing::debug!(datacenter = %name, before, now, "registration");
     }
     if reach.is_some() {
         cx.count(match standing.reachability {
@@ -333,10 +347,12 @@ fn alert(cx: &mut Cx<'_>, dc: &Datacenter, judged: &Judged, config: &HealthConfi
     let (before, now, why) = (moved.from.name(), moved.to.name(), standing.why.as_str());
     if moved.to > moved.from && moved.to.is_failure() {
         cx.count(Stat::DatacenterFailed);
-        tracing::warn!(datacenter = %name, before, now, why, "health");
+        tracing::warn!(datacenter = %name, before, now, why, "a datacenter is worse");
     } else if moved.to != moved.from {
         let well = moved.to == HealthClass::Healthy;
         cx.count(if well { Stat::DatacenterWell } else { Stat::DatacenterMoved });
-        tracing::info!(datacenter = %name, before, now, why, "health");
+        if moved.from.is_failure() && !moved.to.is_failure() {
+            tracing::info!(datacenter = %name, "a datacenter is well");
+        }
     }
 }

@@ -24,6 +24,14 @@ impl Roll {
         self.state
     }
 
+    /// There are other managers, which had these places before. One that is new has as long to
+    /// speak as the one that did last.
+    pub(super) fn on_managers(&mut self, places: &[Option<usize>]) {
+        let last = self.heard.iter().copied().max().flatten();
+        let heard = places.iter().map(|place| place.map_or(last, |at| *self.heard.get(at)?));
+        self.heard = heard.collect();
+    }
+
     /// A manager spoke.
     pub(super) fn on_heard(&mut self, now: Instant, place: usize) {
         if let Some(heard) = self.heard.get_mut(place) {

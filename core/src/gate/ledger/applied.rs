@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::api::Refusal;
+use crate::directory::Objection;
 use crate::ids::{JobId, NodeId};
 use crate::report::JobStatus;
 
@@ -58,6 +59,8 @@ pub enum Applied {
     Scheduled(JobId),
     /// What stays of a job is a file.
     Archived(JobId),
+    /// The directory has changed, or why not.
+    Amended(Result<(), Objection>),
 }
 
 impl Applied {
@@ -83,6 +86,7 @@ impl Applied {
             | Self::Admitted(_)
             | Self::TurnedBack(_)
             | Self::Scheduled(_)
+            | Self::Amended(_)
             | Self::Archived(_) => Refusal::NoSuchJob(job),
         }
     }

@@ -1,15 +1,18 @@
 //! All jobs, and what is kept of those that have ended: their results, each once, and so many jobs
-//! and bytes. The oldest end goes first; the newest stays. Live jobs do not count.
+//! and bytes. The tenant that has the most loses its oldest; the newest of all stays. Live jobs do
+//! not count.
 //!
-//! Invariant: which jobs are kept follows from the order of their ends and from their sizes alone.
+//! Invariant: which jobs are kept follows from the order of their ends, their tenants and sizes.
 //! So a member that starts from a snapshot, of whatever age, keeps the same ones as the others.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::applied::Applied;
+use crate::api::Tenant;
 use crate::bounded::{BoundedMap, BoundedVec};
 use crate::gate::models::{Job, KeptResult, Part, Retention};
 use crate::gate::stats;
@@ -20,18 +23,27 @@ use crate::limits::{
 };
 use crate::plan::StoredFile;
 use crate::report::{JobStatus, ThresholdOutcome};
+use crate::time::WallTime;
 use crate::wire::codec;
 
 const JOBS_MAX: usize = JOBS_LIVE_MAX + JOB_HISTORY_MAX;
 
 /// Jobs, and the order in which those that have ended did.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub(super) struct JobTable {
+pub(in crate::gate) struct JobTable {
     all: BoundedMap<JobId, Job, JOBS_MAX>,
     history: BoundedMap<LogIndex, JobId, JOB_HISTORY_MAX>,
     /// As the history, of those of which at most the archive is kept.
-    forgotten: BoundedMap<LogIndex, (JobId, Option<StoredFile>), JOBS_FORGOTTEN_MAX>,
+    forgotten: BoundedMap<LogIndex, Forgotten, JOBS_FORGOTTEN_MAX>,
     retention: Retention,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+struct Forgotten {
+    id: JobId,
+    archive: Option<StoredFile>,
+    tenant: Tenant,
+    admitted: Option<LogIndex>,
 }
 
 impl JobTable {
@@ -55,6 +67,32 @@ impl JobTable {
         self.all.value_mut(&id).filter(|job| !job.status.is_terminal())
     }
 
+    /// Whose a job is or was.
+    pub(in crate::gate) fn tenant(&self, id: JobId) -> Option<&Tenant> {
+        let forgotten = || self.forgotten.values().find(|job| job.id == id).map(|job| &job.tenant);
+        self.job(id).map(|job| &job.tenant).or_else(forgotten)
+    }
+
+    /// The turns that tenants have had.
+    pub(in crate::gate) fn turns(&self) -> impl Iterator<Item = (&Tenant, LogIndex)> {
+        let forgotten = self.forgotten.values().rev().take(JOB_HISTORY_MAX);
+        let forgotten = forgotten.filter_map(|job| Some((&job.tenant, job.admitted?)));
+        forgotten.chain(self.all.values().filter_map(|job| Some((&job.tenant, job.admitted?))))
+    }
+
+    /// Every live job fails, as if by the entries after this one.
+    pub(super) fn abandon(&mut self, mut index: LogIndex, time: WallTime) {
+        for id in self.live().map(|(id, _)| id).collect::<Vec<_>>() {
+            index = index.next();
+            if let Some(job) = self.live_mut(id) {
+                "it had not ended in the state that this cluster was restored from"
+                    .clone_into(&mut job.reason);
+                (job.status, job.times.ended, job.ended) = (JobStatus::Failed, time, Some(index));
+            }
+            self.retire(index, id, BoundedVec::new());
+        }
+    }
+
     /// Whether there was room.
     pub(super) fn insert(&mut self, id: JobId, job: Job) -> bool {
         self.all.insert(id, job).is_ok()
@@ -72,7 +110,7 @@ impl JobTable {
             strip(job);
         }
         if self.history.is_full() {
-            self.forget_oldest();
+            self.forget_one(|_| 1);
         }
         // There is room: one was taken out if it was full.
         let _ = self.history.insert(index, id);
@@ -110,12 +148,12 @@ impl JobTable {
         let known = self.history.values().rev();
         let known = known.filter_map(|id| Some((*id, self.all.get(id)?.archive?)));
         let forgotten = self.forgotten.values().rev();
-        known.chain(forgotten.filter_map(|(id, archive)| Some((*id, (*archive)?))))
+        known.chain(forgotten.filter_map(|job| Some((job.id, job.archive?))))
     }
 
     /// Whether a job has ended and left the history.
     pub(super) fn is_forgotten(&self, id: JobId) -> bool {
-        self.forgotten.values().any(|(forgotten, _)| *forgotten == id)
+        self.forgotten.values().any(|job| job.id == id)
     }
 
     /// They were read. What another version kept of ended jobs beyond what is kept here goes, so
@@ -140,20 +178,30 @@ impl JobTable {
         let jobs = self.retention.jobs;
         while (held > JOB_HISTORY_BYTES_MAX || self.history.len() > jobs) && self.history.len() > 1
         {
-            held = held.saturating_sub(self.forget_oldest());
+            let weight = if held > JOB_HISTORY_BYTES_MAX { bytes } else { |_: &Job| 1 };
+            held = held.saturating_sub(self.forget_one(weight));
         }
     }
 
     /// Gives the bytes that this made free.
-    fn forget_oldest(&mut self) -> usize {
-        let Some((at, id)) = self.history.pop_first() else { return 0 };
+    fn forget_one(&mut self, weight: fn(&Job) -> usize) -> usize {
+        let mut shares: BTreeMap<&Tenant, (usize, Reverse<LogIndex>)> = BTreeMap::new();
+        for (at, id) in self.history.iter().rev().skip(1) {
+            let Some(job) = self.all.get(id) else { continue };
+            let share = shares.entry(&job.tenant).or_default();
+            *share = (share.0.saturating_add(weight(job)), Reverse(*at));
+        }
+        let oldest = shares.into_values().max().map(|(_, Reverse(at))| at);
+        let Some(at) = oldest.or(self.history.keys().next().copied()) else { return 0 };
+        let Some(id) = self.history.remove(&at) else { return 0 };
         if self.forgotten.is_full() {
             self.forgotten.pop_first();
         }
         let Some(job) = self.all.remove(&id) else { return 0 };
+        let (freed, Job { archive, tenant, admitted, .. }) = (bytes(&job), job);
         // There is room: one was taken out if it was full.
-        let _ = self.forgotten.insert(at, (id, job.archive));
-        bytes(&job)
+        let _ = self.forgotten.insert(at, Forgotten { id, archive, tenant, admitted });
+        freed
     }
 
     /// Checks one job; an unknown one is fine.

@@ -8,6 +8,7 @@ use super::decision::Decision;
 use super::kept::Retention;
 use crate::api::Tenant;
 use crate::bounded::BoundedVec;
+use crate::directory::Amendment;
 use crate::ids::{DiskId, JobId, LogIndex, NodeId, PartId, WorkflowIx};
 use crate::limits;
 use crate::plan::{Plan, StoredFile};
@@ -182,6 +183,8 @@ pub enum GateCommand {
         /// The file.
         file: StoredFile,
     },
+    /// The directory changes.
+    Amend(Box<Amendment>),
 }
 
 impl GateCommand {
@@ -207,7 +210,7 @@ impl GateCommand {
             | Self::Schedule { job, .. }
             | Self::Scale { job, .. }
             | Self::Archive { job, .. } => Some(*job),
-            Self::Age { .. } | Self::Enrol { .. } | Self::Expire { .. } => None,
+            Self::Age { .. } | Self::Enrol { .. } | Self::Expire { .. } | Self::Amend(_) => None,
         }
     }
 
@@ -231,6 +234,7 @@ impl GateCommand {
             | Self::Own { .. }
             | Self::Scale { .. }
             | Self::Archive { .. }
+            | Self::Amend(_)
             | Self::Admit { .. } => None,
         }
     }

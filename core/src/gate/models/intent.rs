@@ -1,6 +1,7 @@
 //! What a decision of the gates' leader is about.
 
 use super::command::GateCommand;
+use crate::directory::Amendment;
 use crate::ids::{JobId, LogIndex, NodeId};
 
 /// What a command is about; two commands of one intent are never in flight together.
@@ -12,6 +13,8 @@ pub enum Intent {
     Expire(LogIndex),
     /// A job gets another owner.
     Own(JobId),
+    /// The autopilot takes a step.
+    Steer,
 }
 
 impl Intent {
@@ -22,6 +25,9 @@ impl Intent {
             GateCommand::Enrol { gate, .. } => Some(Self::Enrol(*gate)),
             GateCommand::Expire { session } => Some(Self::Expire(*session)),
             GateCommand::Own { job, .. } => Some(Self::Own(*job)),
+            GateCommand::Amend(amendment) => {
+                matches!(**amendment, Amendment::Steer(..)).then_some(Self::Steer)
+            }
             GateCommand::Create { .. }
             | GateCommand::Place { .. }
             | GateCommand::Begin { .. }

@@ -131,6 +131,7 @@ impl Reports {
             | Applied::Known(_)
             | Applied::AlreadyEnded(_)
             | Applied::Forgot
+            | Applied::Amended(_)
             | Applied::Enrolled(_)
             | Applied::Expired(_)
             | Applied::Owned(_)

@@ -2,7 +2,7 @@
 
 use crate::limits::RESPONSE_BYTES_MAX;
 use crate::plan::raw::{RawMap, RawPlan};
-use crate::plan::{Http, HttpVersion, MAX_RESPONSE_SIZE, PlanError, Workflow};
+use crate::plan::{Http, HttpVersion, MAX_RESPONSE_SIZE, PlanError, Targets, Workflow};
 
 use super::at::At;
 use super::{call, flow, names, proxy, tls, url};
@@ -24,6 +24,7 @@ pub(super) fn lower(raw: &RawPlan, root: &At<'_>) -> Result<Http, PlanError> {
         },
         names: names::lower(raw, root)?,
         descriptors: call::descriptors(raw, root)?,
+        targets: Targets::default(),
     })
 }
 

@@ -466,6 +466,7 @@ fn record_line(record: &Record) -> String {
         }
         Some(GateCommand::Archive { job, .. }) => format!("archive {job}"),
         Some(GateCommand::Scale { job, workflow, vus }) => format!("scale {job} {workflow} {vus}"),
+        Some(GateCommand::Amend(amendment)) => format!("amend {amendment:?}"),
         Some(GateCommand::Age { by, .. }) => format!("age {by:?}"),
         Some(GateCommand::Enrol { gate, boot, .. }) => format!("enrol {gate} boot {boot}"),
         Some(GateCommand::Expire { session }) => format!("expire {session}"),

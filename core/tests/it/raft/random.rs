@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hyperscale_core::consensus::Input;
+use hyperscale_core::consensus::{Group, Input};
 use hyperscale_core::ids::DiskId;
 use hyperscale_core::journal::Record;
+use hyperscale_core::manager::ManagerCommand;
 use hyperscale_core::stat::Stat;
 
 use super::cluster::{CALM, Cluster, MS, Weather};
@@ -199,7 +200,8 @@ impl Story {
         for node in &nodes {
             let group = cluster.group(*node);
             assert_eq!(group.committed(), cluster.group(leader).committed(), "n{node} lags");
-            assert_eq!(group.chain_last(), cluster.group(leader).chain_last(), "n{node} differs");
+            let chain = |of: &Group<ManagerCommand>| of.snapshot().1.chain;
+            assert_eq!(chain(group), chain(cluster.group(leader)), "n{node} differs");
             let life = cluster.hosts[node].life.as_ref().unwrap();
             let first = cluster.hosts[&leader].life.as_ref().unwrap();
             assert_eq!(life.ledger, first.ledger, "n{node} holds another ledger");

@@ -1,0 +1,56 @@
+//! The gates' ledger apart from its group, and how another cluster goes on from it.
+//!
+//! The first cluster may still run. So the new one ends every job that had not ended, lest a target
+//! see its load twice, and goes on far above the numbers that the first has given out.
+
+use serde::{Deserialize, Serialize};
+
+use super::ledger::GateLedger;
+use crate::consensus::ConsensusConfig;
+use crate::ids::{Boot, LogIndex, NodeId};
+use crate::journal::{RecoverError, Recovered};
+use crate::limits::SNAPSHOT_MAX;
+use crate::replica::Replica;
+use crate::time::WallTime;
+use crate::wire::codec::{self, CodecError};
+
+/// Entries that the first cluster may commit before its job ids meet those of the second: three
+/// years of one a second. Fences never meet, since they name their group.
+const LEAP: u64 = 100_000_000;
+
+/// A ledger as of an entry.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub struct Backup {
+    /// The entry.
+    pub index: LogIndex,
+    /// The ledger.
+    pub ledger: GateLedger,
+}
+
+impl Backup {
+    /// Everything on the disk of one gate, whether it knew it to be committed or not.
+    ///
+    /// # Errors
+    /// The records are no gate's.
+    pub fn salvaged(node: NodeId, boot: Boot, disk: Recovered) -> Result<Self, RecoverError> {
+        let replica =
+            Replica::<GateLedger>::recover(node, ConsensusConfig::default(), 1, boot, disk)?;
+        let mut ledger = replica.ledger().clone();
+        for (index, command) in replica.group().uncommitted() {
+            ledger.apply(index, command);
+        }
+        Ok(Self { index: replica.group().last(), ledger })
+    }
+
+    /// What a new cluster begins with at this time.
+    #[must_use]
+    pub fn reincarnated(self, time: WallTime) -> Self {
+        let mut ledger = self.ledger.restored();
+        ledger.abandon(self.index, time);
+        Self { index: LogIndex::new(self.index.get().saturating_add(LEAP)), ledger }
+    }
+
+    pub(super) fn write(&self) -> Result<Vec<u8>, CodecError> {
+        codec::encode(self, SNAPSHOT_MAX)
+    }
+}
