@@ -1,34 +1,45 @@
 //! What `gate`, `manager` and `worker` share: configuration and signals.
 //!
 //! A setting comes from the configuration file alone; the command line says where it is and how to
-//! log, `RUST_LOG` what. The first SIGTERM, SIGINT or SIGHUP asks the node to drain, the second
-//! ends the process at once.
+//! log, `RUST_LOG` what. The first SIGTERM or SIGINT asks the node to drain, the second ends the
+//! process at once. SIGHUP has it read its peers and its certificates again.
 
 use std::future::Future;
 use std::path::PathBuf;
 
-use hyperscale_runtime::config::{self, NodeFile};
+use hyperscale_core::input::Input;
+use hyperscale_runtime::config::{self, Common, NodeFile};
+use hyperscale_runtime::monitor::Monitor;
+use hyperscale_runtime::node::{self, NodeError, Running};
+use hyperscale_runtime::transport::{Endpoint, Wiring};
+use hyperscale_runtime::trust::Identity;
 
 use crate::args::Node;
 use crate::exit::Exit;
 use crate::failure::Failure;
-use crate::interrupt::Interrupt;
 use crate::output;
+use crate::service::Service;
 
 /// What a signal does, as `--help` shows it.
-pub(crate) const SIGNALS: &str = "The first SIGTERM, SIGINT or SIGHUP drains the node: it takes \
-    nothing new, hands over what others can go on with (a gate its jobs, a leader its leadership), \
-    finishes the rest and ends with 0; after `drain_timeout_ms` (30 s) it ends all the same. `POST \
-    /v1/drain` asks a gate for the same. Nodes drain one by one, each on its own signal. The \
-    second signal ends the process at once.";
+pub(crate) const SIGNALS: &str = "The first SIGTERM or SIGINT drains the node: it takes nothing \
+    new, hands over what others can go on with (a gate its jobs, a leader its leadership), finishes \
+    the rest and ends with 0; after `drain_timeout_ms` (30 s) it ends all the same. `POST /v1/drain` \
+    asks a gate for the same. Nodes drain one by one, each on its own signal. The second signal \
+    ends the process at once. SIGHUP has it read its peers and its certificates again.";
 
-/// Where a node was started from and what stops it.
+/// The settings that SIGHUP brings into force.
+pub(crate) const RELOADED: [&str; 7] =
+    ["peers", "retired", "datacenters", "managers", "tls.ca", "tls.cert", "tls.key"];
+
+/// What a node is started from, and what stops it.
 #[derive(Debug)]
 pub(crate) struct Launch {
-    /// Its file, for messages.
+    /// Its file.
     pub(crate) config: PathBuf,
-    /// The signals.
-    pub(crate) interrupt: Interrupt,
+    /// What that said at the start.
+    pub(crate) common: Common,
+    pub(crate) monitor: Monitor,
+    service: Service,
 }
 
 /// Runs a node until it has drained.
@@ -40,14 +51,87 @@ where
     F: NodeFile,
     R: Future<Output = Result<(), Failure>>,
 {
-    let file: F = config::read(&args.config).map_err(|error| Failure::new(Exit::Invalid, error))?;
+    let file: F = config::read(&args.config).map_err(Failure::invalid)?;
     if args.validate_config {
         output::line(format_args!("{}: ok", args.config.display()))?;
         return Ok(Exit::Ok);
     }
-    run(file, Launch { config: args.config.clone(), interrupt: Interrupt::listen(1)? }).await?;
+    let (common, monitor) = (file.common().map_err(Failure::invalid)?, Monitor::default());
+    let service = Service::start(&monitor, common.monitor).await?;
+    run(file, Launch { config: args.config.clone(), common, monitor, service }).await?;
     tracing::info!("drained");
     Ok(Exit::Ok)
+}
+
+impl Launch {
+    /// What the node shows to its peers, if its file has `[tls]`.
+    pub(crate) fn identity(&self) -> Result<Option<Identity>, Failure> {
+        let Some(tls) = &self.common.tls else { return Ok(None) };
+        let identity =
+            Identity::new(self.common.subject, &tls.credentials().map_err(Failure::invalid)?);
+        identity
+            .map(Some)
+            .map_err(|error| Failure::invalid(format!("{}: {error}", tls.cert.display())))
+    }
+
+    /// Connects a node that runs, and looks after it until it has drained: on a signal, or when it
+    /// is `asked`. `on_reload` hears of every file that was read again.
+    pub(crate) async fn attend<F: NodeFile>(
+        mut self,
+        running: Running,
+        asked: impl Future<Output = ()>,
+        on_reload: impl Fn(&F),
+    ) -> Result<(), Failure> {
+        let (me, _watching) = (running.endpoint.clone(), self.monitor.watch(&running));
+        let Common { subject, listen, members, others, drain_timeout, .. } = self.common.clone();
+        let wiring = Wiring::open(me.clone(), listen, &members).await;
+        let mut wiring = wiring.map_err(|error| NodeError::listen(listen, error))?;
+        wiring.dial([members, others].concat());
+        let (node, disk, tls) = (subject.node, me.hello.disk, me.identity.is_some());
+        tracing::info!(%node, listen = listen.map(tracing::field::display), %disk, tls, "{} started", subject.role);
+        let signalled = self.service.stopped();
+        let stop = async {
+            tokio::select! { () = signalled => {}, () = asked => {} }
+        };
+        let mut ended = std::pin::pin!(node::until_stopped(running, drain_timeout, stop));
+        loop {
+            tokio::select! {
+                ended = &mut ended => return ended.map_err(|error| Failure::new(Exit::Internal, error)),
+                () = self.service.hung_up() => match self.reload(&me, &mut wiring).await {
+                    Ok(file) => on_reload(&file),
+                    Err(error) => tracing::error!(%error, "nothing is reloaded; the node goes on as it was"),
+                },
+            }
+        }
+    }
+
+    async fn reload<F: NodeFile>(&self, me: &Endpoint, wiring: &mut Wiring) -> Result<F, Failure> {
+        let file: F = config::read(&self.config).map_err(Failure::invalid)?;
+        let Common { subject, tls, topology, members, others, settings, .. } =
+            file.common().map_err(Failure::invalid)?;
+        if subject != self.common.subject || tls.is_some() != me.identity.is_some() {
+            return Err(Failure::invalid(
+                "`cluster`, `node` and whether there is `[tls]` take a restart",
+            ));
+        }
+        if let Some((identity, tls)) = me.identity.as_ref().zip(tls) {
+            let renewed = identity.renew(&tls.credentials().map_err(Failure::invalid)?);
+            renewed
+                .map_err(|error| Failure::invalid(format!("{}: {error}", tls.cert.display())))?;
+        }
+        wiring.dial([members, others].concat());
+        // A node that has ended is noticed by who waits for it.
+        let _ = me.inbox.send(Input::Configured(Box::new(topology))).await;
+        tracing::info!(file = %self.config.display(), "peers and certificates are reloaded");
+        for (setting, said) in
+            settings.iter().filter(|(name, _)| !RELOADED.contains(&name.as_str()))
+        {
+            if let Some(in_force) = self.common.settings.get(setting).filter(|of| *of != said) {
+                tracing::warn!(setting, %said, %in_force, "a change takes a restart");
+            }
+        }
+        Ok(file)
+    }
 }
 
 #[cfg(test)]
@@ -57,7 +141,8 @@ mod tests {
     use super::*;
 
     /// Settings that have no default to show.
-    const OPTIONAL: [&str; 5] = ["event_log", "listen", "local_ips", "peers", "record"];
+    const OPTIONAL: [&str; 8] =
+        ["api_hosts", "event_log", "listen", "local_ips", "monitor", "peers", "record", "tls"];
 
     /// The example with those commented settings switched on that are `wanted` by name.
     fn with(text: &str, wanted: impl Fn(&str) -> bool) -> String {

@@ -30,14 +30,20 @@ impl Interrupt {
     /// # Errors
     /// When the system refuses a handler.
     pub(crate) fn listen(patience: u32) -> Result<Self, Failure> {
-        let handler = |kind| {
-            signal(kind).map_err(|error| Failure::other(format!("no signal handler: {error}")))
-        };
-        let mut kinds = vec![SignalKind::interrupt(), SignalKind::terminate()];
-        if !ignores_hangup() {
-            kinds.push(SignalKind::hangup());
-        }
-        let mut signals = kinds.into_iter().map(handler).collect::<Result<Vec<_>, _>>()?;
+        Self::of(patience, (!ignores_hangup()).then(SignalKind::hangup))
+    }
+
+    /// The same for a process to which SIGHUP means something else.
+    ///
+    /// # Errors
+    /// The same.
+    pub(crate) fn of_service() -> Result<Self, Failure> {
+        Self::of(1, None)
+    }
+
+    fn of(patience: u32, also: Option<SignalKind>) -> Result<Self, Failure> {
+        let kinds = [SignalKind::interrupt(), SignalKind::terminate()].into_iter().chain(also);
+        let mut signals = kinds.map(handler).collect::<Result<Vec<_>, _>>()?;
         let (asked, seen) = watch::channel(0);
         let pressed = Arc::new(Notify::new());
         let key = pressed.clone();
@@ -81,6 +87,12 @@ impl Interrupt {
             std::future::pending::<()>().await;
         }
     }
+}
+
+/// # Errors
+/// When the system refuses it.
+pub(crate) fn handler(kind: SignalKind) -> Result<Signal, Failure> {
+    signal(kind).map_err(|error| Failure::other(format!("no signal handler: {error}")))
 }
 
 async fn any(signals: &mut [Signal]) {

@@ -20,6 +20,7 @@ mod log;
 mod nodes;
 mod output;
 mod plan_file;
+mod service;
 
 use std::io::{self, IsTerminal as _};
 use std::process::ExitCode;
@@ -43,8 +44,10 @@ pub fn main() -> ExitCode {
         Err(answer) => return answered(&answer, &words),
     };
     let color = output::color(cli.no_color);
-    let is_node =
-        matches!(cli.command, Command::Gate(_) | Command::Manager(_) | Command::Worker(_));
+    let is_node = matches!(
+        cli.command,
+        Command::Serve(_) | Command::Gate(_) | Command::Manager(_) | Command::Worker(_)
+    );
     let requests = match &cli.command {
         Command::Ping(_) => Some(Requests::AsResult),
         Command::Run(run) if run.once => Some(Requests::AsResult),

@@ -88,7 +88,8 @@ pub(crate) fn init(
     });
     let lines = layer().with_writer(writer).with_ansi(color).log_internal_errors(false);
     let lines = match format {
-        Format::Text => lines.boxed(),
+        // Names of modules tell an operator nothing.
+        Format::Text => lines.with_target(std::env::var_os("RUST_LOG").is_some()).boxed(),
         Format::Json => lines.json().boxed(),
     };
     let all = requests.map(Layer::boxed).into_iter().chain([lines.with_filter(filter).boxed()]);

@@ -3,187 +3,102 @@
 //! What stops a node from starting is exit 104, with nothing lost; what ends a running one is exit
 //! 70.
 
-use std::future::Future;
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
-use std::time::Duration;
+use std::sync::PoisonError;
 
-use hyperscale_core::config::ConfigError;
-use hyperscale_core::ids::{ClusterId, NodeId};
+use hyperscale_core::ids::NodeId;
 use hyperscale_core::input::Input;
-use hyperscale_runtime::api;
+use hyperscale_runtime::api::{self, Guard, Site};
 use hyperscale_runtime::config::{
-    GateFile, ManagerFile, NodeFile, PeerFile, WorkerFile, available_cores,
+    self, GateFile, ManagerFile, NodeFile, WorkerFile, available_cores,
 };
 use hyperscale_runtime::events::EventLog;
 use hyperscale_runtime::files::Shelf;
 use hyperscale_runtime::load::Engine;
 use hyperscale_runtime::load::sources::Sources;
 use hyperscale_runtime::local::{Cluster, LocalOptions};
-use hyperscale_runtime::node::{self, NodeError, Options, Orders, Running, Sampling, Seat};
+use hyperscale_runtime::node::{self, NodeError, Options, Orders, Sampling, Seat};
 use hyperscale_runtime::plan_text::Attached;
 use hyperscale_runtime::store::StoreError;
-use hyperscale_runtime::transport::{Dial, Listener, Receiver, dial, listen};
 use tempfile::TempDir;
-use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::args;
 use crate::daemon::Launch;
 use crate::exit::Exit;
 use crate::failure::Failure;
+use crate::service;
 
 pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failure> {
-    let config = file.checked().map_err(|error| invalid(&error))?;
-    let (cluster, seat) = (ClusterId::new(file.cluster), Seat::new(NodeId::new(file.node)));
+    let config = file.checked().map_err(Failure::invalid)?;
+    let (cluster, seat) = (launch.common.subject.cluster, Seat::new(config.node));
     let memory_max = file.admission.memory_max_mb.map(|mb| mb.saturating_mul(1 << 20));
-    let sampling = Some(Sampling { memory_max });
-    let options = Options { sampling, ..options!(file)? };
+    let options = Options { sampling: Some(Sampling { memory_max }), ..options(&launch)? };
+    let root = file.tls.as_ref().and_then(|tls| tls.root_token.as_deref()).map(config::token);
+    let root = root.transpose().map_err(Failure::invalid)?.map(|token| token.hash());
     let started = node::start_gate(seat, cluster, config, &file.state_dir, &options);
     let (running, gate) = started.map_err(|error| unformed(error, &launch))?;
-    let listener = TcpListener::bind(file.api)
-        .await
-        .map_err(|error| refused(NodeError::Listen { addr: file.api.to_string(), error }))?;
-    let _peers = match file.listen {
-        Some(addr) => Some(open(&running, addr, file.dials()).await?),
-        None => None,
+    let site = Site {
+        guard: options.identity.map(|identity| Guard { identity, root, authority: None }),
+        hosts: launch.common.hosts.clone(),
+        monitor: launch.monitor.clone(),
+        ..Site::among(file.apis())
     };
-    connect(&running, file.dials());
-    for datacenter in &file.datacenters {
-        connect(&running, datacenter.managers.iter().map(PeerFile::dial));
-    }
-    tracing::info!(node = file.node, api = %file.api, disk = %running.hello.disk, "gate started");
-    let (stop, stopped) = oneshot::channel::<()>();
-    let serving = tokio::spawn(api::serve(listener, gate.clone(), file.apis(), async {
-        let _ = stopped.await;
-    }));
-    let asked = async {
-        tokio::select! {
-            () = launch.interrupt.asked() => {}
-            () = gate.asked_to_drain() => {}
-        }
+    let (others, (stop, stopped)) = (site.others.clone(), oneshot::channel::<()>());
+    let serving =
+        tokio::spawn(api::serve(service::bind(file.api).await?, gate.clone(), site, async {
+            let _ = stopped.await;
+        }));
+    let on_reload = |file: &GateFile| {
+        *others.write().unwrap_or_else(PoisonError::into_inner) = file.apis();
     };
-    let ended = drained(running, file.drain_timeout_ms, asked).await;
+    let ended = launch.attend(running, gate.asked_to_drain(), on_reload).await;
     drop(stop);
-    match serving.await {
-        Ok(Ok(())) => ended,
-        Ok(Err(error)) => ended.and(Err(Failure::other(format!("the API stopped: {error}")))),
-        Err(error) => ended.and(Err(Failure::new(Exit::Internal, error))),
-    }
+    ended.and(serving.await.map_err(|error| Failure::new(Exit::Internal, error)))
 }
 
 pub(crate) async fn run_manager(file: ManagerFile, launch: Launch) -> Result<(), Failure> {
-    let config = file.checked().map_err(|error| invalid(&error))?;
-    let (cluster, seat) = (ClusterId::new(file.cluster), Seat::new(NodeId::new(file.node)));
-    let options = options!(file)?;
-    let started = node::start_manager(seat, cluster, config, &file.state_dir, &options);
+    let config = file.checked().map_err(Failure::invalid)?;
+    let (cluster, seat) = (launch.common.subject.cluster, Seat::new(config.node));
+    let started = node::start_manager(seat, cluster, config, &file.state_dir, &options(&launch)?);
     let running = started.map_err(|error| unformed(error, &launch))?;
-    let _listener = open(&running, file.listen, file.dials()).await?;
-    connect(&running, file.dials());
-    let disk = running.hello.disk;
-    tracing::info!(node = file.node, listen = %file.listen, %disk, "manager started");
-    drained(running, file.drain_timeout_ms, launch.interrupt.asked()).await
+    launch.attend(running, std::future::pending(), |_: &ManagerFile| ()).await
 }
 
 pub(crate) async fn run_worker(file: WorkerFile, launch: Launch) -> Result<(), Failure> {
-    let config = file.checked().map_err(|error| invalid(&error))?;
-    let (cluster, seat) = (ClusterId::new(file.cluster), Seat::new(NodeId::new(file.node)));
+    let config = file.checked().map_err(Failure::invalid)?;
+    let (cluster, seat) = (launch.common.subject.cluster, Seat::new(config.node));
     let sources = match &file.local_ips[..] {
         [] => Sources::default(),
-        all => all
-            .join(",")
-            .parse()
-            .map_err(|error| Failure::new(Exit::Invalid, format!("`local_ips`: {error}")))?,
+        all => {
+            all.join(",").parse().map_err(|why| Failure::invalid(format!("`local_ips`: {why}")))?
+        }
     };
     let files = Shelf::default();
     let shelf = files.clone();
     let engine = engine(config.cores, |engine| engine.reading(shelf).from(sources).into_orders());
-    let options = Options { files: Some(files), ..options!(file)? };
-    let started = node::start_worker(seat, cluster, config, engine, &options);
-    let running = started.map_err(refused)?;
-    let managers: Vec<Dial> = file.managers.iter().map(PeerFile::dial).collect();
-    let any = any_port(&managers).await;
-    let _datagrams =
-        node::open_datagrams(&running, any, managers.clone()).await.map_err(refused)?;
-    connect(&running, managers);
-    tracing::info!(node = file.node, "worker started");
-    drained(running, file.drain_timeout_ms, launch.interrupt.asked()).await
+    let options = Options { files: Some(files), ..options(&launch)? };
+    let running = node::start_worker(seat, cluster, config, engine, &options)?;
+    launch.attend(running, std::future::pending(), |_: &WorkerFile| ()).await
 }
 
-/// What every node's file says about how it is observed.
-macro_rules! options {
-    ($file:expr) => {
-        event_log($file.event_log.as_ref(), $file.node).map(|event_log| Options {
-            record: $file.record.clone(),
-            environment: Some($file.environment.clone()),
-            event_log,
-            ..Options::default()
-        })
-    };
-}
-use options;
-
-fn event_log(path: Option<&PathBuf>, node: u64) -> Result<Option<EventLog>, Failure> {
-    let Some(path) = path else { return Ok(None) };
-    EventLog::open(path, NodeId::new(node)).map(Some).map_err(|error| {
-        Failure::new(Exit::Invalid, format!("the event log {}: {error}", path.display()))
+/// What every node's file says about how it is secured and observed.
+fn options(launch: &Launch) -> Result<Options, Failure> {
+    let common = &launch.common;
+    Ok(Options {
+        record: common.record.clone(),
+        environment: Some(common.environment.clone()),
+        event_log: event_log(common.event_log.as_ref(), common.subject.node.get())?,
+        identity: launch.identity()?,
+        ..Options::default()
     })
 }
 
-/// Any port, in the address family of the managers.
-async fn any_port(managers: &[Dial]) -> SocketAddr {
-    for manager in managers {
-        if let Ok(mut found) = tokio::net::lookup_host(&manager.addr).await
-            && found.next().is_some_and(|addr| addr.is_ipv6())
-        {
-            return SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0));
-        }
-    }
-    SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))
-}
-
-/// Lets peers connect, and members speak.
-async fn open(
-    running: &Running,
-    addr: SocketAddr,
-    members: Vec<Dial>,
-) -> Result<(Listener, Receiver), Failure> {
-    let datagrams = node::open_datagrams(running, addr, members).await.map_err(refused)?;
-    let addr = addr.to_string();
-    let (hello, peers) = (running.hello.clone(), running.peers.clone());
-    let listener = listen(&addr, hello, peers, running.inbox.clone())
-        .await
-        .map_err(|error| refused(NodeError::Listen { addr, error }))?;
-    Ok((listener, datagrams))
-}
-
-fn connect(running: &Running, peers: impl IntoIterator<Item = Dial>) {
-    for peer in peers {
-        let (hello, book) = (running.hello.clone(), running.peers.clone());
-        // The task ends with the node's queue.
-        drop(dial(peer, hello, book, running.inbox.clone()));
-    }
-}
-
-/// The second signal ends the process elsewhere, so only the first is waited for.
-async fn drained(
-    running: Running,
-    patience_ms: u64,
-    asked: impl Future<Output = ()>,
-) -> Result<(), Failure> {
-    let mut asked = Some(asked);
-    let stop = || {
-        let asked = asked.take();
-        async {
-            match asked {
-                Some(asked) => asked.await,
-                None => std::future::pending().await,
-            }
-        }
-    };
-    let patience = Duration::from_millis(patience_ms);
-    node::until_stopped(running, patience, stop).await.map_err(halted)
+fn event_log(path: Option<&PathBuf>, node: u64) -> Result<Option<EventLog>, Failure> {
+    let Some(path) = path else { return Ok(None) };
+    let failed = |error| Failure::invalid(format!("the event log {}: {error}", path.display()));
+    EventLog::open(path, NodeId::new(node)).map(Some).map_err(failed)
 }
 
 /// The cluster of `run`, and the folder that goes with it.
@@ -210,7 +125,7 @@ impl Local {
         let sources = args.local_ips.clone().unwrap_or_default();
         let engine =
             engine(cores, |engine| engine.alone().reading(files).from(sources).into_orders());
-        let cluster = Cluster::start(&options, engine).map_err(refused)?;
+        let cluster = Cluster::start(&options, engine)?;
         Ok(Self { cluster, _temporary: temporary })
     }
 
@@ -221,7 +136,7 @@ impl Local {
 
     /// Resolves when a node has failed.
     pub(crate) async fn failed(&mut self) -> Failure {
-        halted(self.cluster.failed().await)
+        Failure::new(Exit::Internal, self.cluster.failed().await)
     }
 }
 
@@ -245,13 +160,9 @@ fn engine(
     move |events| Engine::start(cores, events).map(orders)
 }
 
-fn invalid(error: &ConfigError) -> Failure {
-    Failure::new(Exit::Invalid, error)
-}
-
 /// A node that has peers must not begin a group by itself: after a lost disk there would be two.
 fn unformed(error: NodeError, launch: &Launch) -> Failure {
-    let NodeError::Store(StoreError::Unformed { path }) = error else { return refused(error) };
+    let NodeError::Store(StoreError::Unformed { path }) = error else { return error.into() };
     let mut message = format!(
         "{} holds no state, and this node has peers. Run one of these, then start it again:",
         path.display()
@@ -265,20 +176,4 @@ fn unformed(error: NodeError, launch: &Launch) -> Failure {
         message += &format!("\n  hyperscale cluster {what} --config {file}   # {when}");
     }
     Failure::new(Exit::Invalid, message)
-}
-
-fn refused(error: NodeError) -> Failure {
-    let exit = match &error {
-        NodeError::Store(_)
-        | NodeError::Recover(_)
-        | NodeError::Listen { .. }
-        | NodeError::Datagrams { .. } => Exit::Invalid,
-        NodeError::Io { .. } => Exit::Other,
-        NodeError::Driver(_) | NodeError::Died => Exit::Internal,
-    };
-    Failure::new(exit, error)
-}
-
-fn halted(error: NodeError) -> Failure {
-    Failure::new(Exit::Internal, error)
 }

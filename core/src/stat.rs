@@ -2,10 +2,10 @@
 //! simulator as coverage.
 
 macro_rules! stats {
-    ($($(#[$doc:meta])* $name:ident = $text:literal,)*) => {
+    ($(#[doc = $doc:literal] $name:ident = $text:literal,)*) => {
         /// What is counted.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-        pub enum Stat { $($(#[$doc])* $name,)* }
+        pub enum Stat { $(#[doc = $doc] $name,)* }
 
         impl Stat {
             /// All of them, in order.
@@ -14,6 +14,11 @@ macro_rules! stats {
             /// The name operators see.
             pub const fn name(self) -> &'static str {
                 match self { $(Stat::$name => $text,)* }
+            }
+
+            /// What it counts, as a sentence.
+            pub const fn help(self) -> &'static str {
+                match self { $(Stat::$name => $doc.trim_ascii(),)* }
             }
         }
     };

@@ -1,7 +1,7 @@
 //! Committed submissions per second, on real files with their syncs and real connections on
 //! 127.0.0.1: `cargo bench -p hyperscale-runtime --bench submissions -- [seconds] [folder]`.
 //!
-//! Starts 1 gate and then 3 in this process, and has 1, 8, 32 and 64 clients submit plans with
+//! Starts 1 gate, then 3, then 3 with mutual TLS, and has 1, 8, 32 and 64 clients submit plans with
 //! fresh keys, each client one at a time and to its own gate. Gates hold 64 live jobs at most, so
 //! the jobs must end: a stand-in for the only datacenter refuses every offer, and a job that nobody
 //! takes is aborted and ended. A submission hence stands for four committed entries (`Create`,
@@ -30,8 +30,8 @@ use hyperscale_core::wire::{Message, PartPhase, PartReport};
 use hyperscale_runtime::calls::Gate;
 use hyperscale_runtime::formation::{Founding, found};
 use hyperscale_runtime::node::{Options, Running, Seat, start_gate};
-use hyperscale_runtime::store::Owner;
-use hyperscale_runtime::transport::{Dial, Listener, RoleName, dial, listen};
+use hyperscale_runtime::transport::{Dial, Wiring};
+use hyperscale_runtime::trust::{Authority, Identity, RoleName, Subject};
 use tokio::sync::mpsc;
 
 const CLUSTER: ClusterId = ClusterId::new(1);
@@ -96,40 +96,41 @@ fn datacenter(ids: &[NodeId], seats: &[Seat]) {
 /// Gates that run, and what must live as long as they.
 struct Gates {
     calls: Vec<Gate>,
-    _nodes: Vec<(Running, Listener)>,
+    _nodes: Vec<(Running, Wiring)>,
 }
 
-async fn start(count: u64, dir: &Path) -> Gates {
+async fn start(count: u64, authority: Option<&Authority>, dir: &Path) -> Gates {
     let ids: Vec<NodeId> = (1..=count).map(NodeId::new).collect();
     let (mut calls, mut nodes) = (Vec::new(), Vec::new());
     let seats: Vec<Seat> = ids.iter().copied().map(Seat::new).collect();
     datacenter(&ids, &seats);
     for (node, seat) in ids.iter().zip(seats) {
-        let dir = dir.join(format!("{count}-gates-{node}"));
+        let dir = dir.join(format!("{count}-gates-{}-{node}", authority.is_some()));
         let nowhere = DatacenterConfig { name: "nowhere".to_owned(), managers: vec![MANAGER] };
         let mut config = GateConfig::new(*node, vec![nowhere]);
         config.admission.submissions = 0;
         config.consensus.peers = ids.iter().copied().filter(|peer| peer != node).collect();
+        let owner = Subject { cluster: CLUSTER, role: RoleName::Gate, node: *node };
         if count > 1 {
-            let owner = Owner { cluster: CLUSTER, role: RoleName::Gate, node: *node };
             let how = if *node == ids[0] { Founding::Init } else { Founding::Join };
             found(&dir, owner, how).expect("a fresh folder");
         }
-        let started = start_gate(seat, CLUSTER, config, &dir, &Options::default());
-        let (running, gate) = started.expect("a gate");
-        let (hello, peers) = (running.hello.clone(), running.peers.clone());
-        let listener = listen("127.0.0.1:0", hello, peers, running.inbox.clone());
-        nodes.push((running, listener.await.expect("a port")));
+        let issued = authority.map(|of| of.issue(owner, &[], Authority::days(1)).expect("issued"));
+        let identity = issued.map(|of| Identity::new(owner, &of).expect("its own"));
+        let options = Options { identity, ..Options::default() };
+        let (running, gate) = start_gate(seat, CLUSTER, config, &dir, &options).expect("a gate");
+        let wiring = Wiring::open(running.endpoint.clone(), "127.0.0.1:0".parse().ok(), &[]).await;
+        nodes.push((running, wiring.expect("a port")));
         calls.push(gate);
     }
-    for (running, _) in &nodes {
-        for (peer, listener) in &nodes {
-            if peer.hello.node != running.hello.node {
-                let to = Dial { node: peer.hello.node, addr: listener.addr().to_string() };
-                let (hello, peers) = (running.hello.clone(), running.peers.clone());
-                drop(dial(to, hello, peers, running.inbox.clone()));
-            }
-        }
+    let addrs = nodes.iter().filter_map(|(_, wiring)| wiring.addr());
+    let all: Vec<_> = ids
+        .iter()
+        .zip(addrs)
+        .map(|(node, at)| Dial { node: *node, addr: at.to_string() })
+        .collect();
+    for (me, (_, wiring)) in ids.iter().zip(&mut nodes) {
+        wiring.dial(all.iter().filter(|to| to.node != *me).cloned().collect());
     }
     Gates { calls, _nodes: nodes }
 }
@@ -256,10 +257,14 @@ fn main() {
         "{:>5} {:>7} {:>13} {:>8} {:>8} {:>13}",
         "gates", "clients", "submissions/s", "p50 ms", "p99 ms", "per one sync"
     );
-    for count in [1, 3] {
+    let authority = Authority::generate().expect("an authority");
+    for (count, authority) in [(1, None), (3, None), (3, Some(&authority))] {
+        if authority.is_some() {
+            println!("with mutual TLS:");
+        }
         let runtime = tokio::runtime::Runtime::new().expect("a runtime");
         runtime.block_on(async {
-            let gates = start(count, folder.path()).await;
+            let gates = start(count, authority, folder.path()).await;
             if !is_ready(&gates).await {
                 return;
             }

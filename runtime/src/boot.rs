@@ -16,9 +16,17 @@ pub fn draw() -> Boot {
 /// # Panics
 /// As [`draw`].
 pub fn entropy() -> u64 {
-    let mut bytes = [0; 8];
+    u64::from_le_bytes(random())
+}
+
+/// Random bytes from the kernel.
+///
+/// # Panics
+/// As [`draw`].
+pub fn random<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
     SystemRandom::new().fill(&mut bytes).expect("the kernel gives entropy");
-    u64::from_le_bytes(bytes)
+    bytes
 }
 
 #[cfg(test)]

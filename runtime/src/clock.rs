@@ -1,7 +1,9 @@
 //! The one clock of a process, which keeps counting while the machine sleeps.
 //! Engine and node share it.
 
-use hyperscale_core::time::Instant;
+use std::time::SystemTime;
+
+use hyperscale_core::time::{Instant, WallTime};
 use rustix::time::{ClockId, clock_gettime};
 
 #[cfg(target_os = "linux")]
@@ -19,4 +21,10 @@ pub fn now_ns() -> u64 {
 /// The current instant of this node.
 pub fn now() -> Instant {
     Instant::from_nanos(now_ns())
+}
+
+/// The time of day, which may jump.
+pub fn wall() -> WallTime {
+    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    WallTime::from_millis(u64::try_from(since.as_millis()).unwrap_or(0))
 }

@@ -7,20 +7,23 @@
 //!
 //! Does not do: talk to other nodes. A node that joins asks its peers once it runs.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use hyperscale_core::consensus::Message as GroupMessage;
-use hyperscale_core::consensus::{ConsensusConfig, Entry, Group, GroupRecord, Member, Membership};
-use hyperscale_core::gate::GateCommand;
+use hyperscale_core::consensus::{
+    ConsensusConfig, Entry, Group, GroupRecord, Member, Membership, SnapshotMetadata,
+};
+use hyperscale_core::gate::{Backup, GateCommand};
 use hyperscale_core::ids::{DiskId, GroupId, LogIndex, Lsn, Term};
-use hyperscale_core::journal::{Record, RecoverError, Recovered};
+use hyperscale_core::journal::{LedgerSnapshot, Record, RecoverError, Recovered, Snapshot};
 use hyperscale_core::manager::ManagerCommand;
 use hyperscale_core::wire::Message;
 use serde::Serialize;
 
 use crate::boot;
-use crate::store::{Disk, Expect, Owner, StoreError};
-use crate::transport::RoleName;
+use crate::store::{Disk, Expect, StoreError};
+use crate::trust::{RoleName, Subject};
 
 /// How a node comes to its group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,7 +82,7 @@ pub enum StandingError {
 /// # Errors
 /// [`StoreError`]: the directory holds something or is in use, and nothing was changed; or it
 /// cannot be written, and the same may be tried again.
-pub fn found(dir: &Path, owner: Owner, how: Founding) -> Result<Founded, StoreError> {
+pub fn found(dir: &Path, owner: Subject, how: Founding) -> Result<Founded, StoreError> {
     let mut disk = Disk::open(dir, owner, Expect::Blank(DiskId::new(boot::entropy())))?;
     let (group, record) = match how {
         Founding::Init => {
@@ -95,11 +98,32 @@ pub fn found(dir: &Path, owner: Owner, how: Founding) -> Result<Founded, StoreEr
     Ok(Founded { disk: disk.id, group })
 }
 
+/// Makes `dir` the disk of the only gate of a new group, which goes on from a ledger.
+///
+/// # Errors
+/// As [`found`], but the directory has to be emptied before another try.
+pub fn found_from(dir: &Path, owner: Subject, from: Backup) -> Result<(), StoreError> {
+    let Founded { disk, group } = found(dir, owner, Founding::Init)?;
+    let membership = Membership::of_one(Member { node: owner.node, disk });
+    let (group, index, term) = (group.unwrap_or_default(), from.index, Term::new(1));
+    let head =
+        SnapshotMetadata { group, membership, index, term, index_term: term, ..Default::default() };
+    let snapshot = Snapshot { head, ledger: LedgerSnapshot::Gate(Box::new(from.ledger)) };
+    let Disk { mut journal, recovered, .. } = Disk::open(dir, owner, Expect::Formed)?;
+    journal.checkpoint(recovered.last, Box::new(snapshot))?;
+    journal.close()?;
+    // Without room a snapshot is passed over, which is harmless for every other than this one.
+    match Disk::look(dir, owner)? {
+        Some((_, Recovered { snapshot: Some(_), .. })) => Ok(()),
+        _ => Err(StoreError::Io { path: dir.to_owned(), error: ErrorKind::StorageFull.into() }),
+    }
+}
+
 /// What `dir` says of `owner`; `None` if it holds no node's state.
 ///
 /// # Errors
 /// [`StandingError`]; nothing was changed.
-pub fn standing(dir: &Path, owner: Owner) -> Result<Option<Standing>, StandingError> {
+pub fn standing(dir: &Path, owner: Subject) -> Result<Option<Standing>, StandingError> {
     let Some((disk, recovered)) = Disk::look(dir, owner)? else { return Ok(None) };
     if recovered.last == Lsn::new(0) {
         return Ok(None);
@@ -159,8 +183,8 @@ mod tests {
 
     use super::*;
 
-    fn owner(role: RoleName, node: u64) -> Owner {
-        Owner { cluster: ClusterId::new(1), role, node: NodeId::new(node) }
+    fn owner(role: RoleName, node: u64) -> Subject {
+        Subject { cluster: ClusterId::new(1), role, node: NodeId::new(node) }
     }
 
     #[test]

@@ -5,7 +5,10 @@
 //! own one counts. Files that are not there limit nothing.
 
 use std::fs;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The most cores that a worker offers.
 const CORES_MAX: usize = 512;
@@ -47,6 +50,32 @@ impl Default for Host {
 /// under `timeout`, is stopped by the system when it asks for them.
 pub fn has_keyboard() -> bool {
     rustix::termios::tcgetpgrp(std::io::stdin()) == Ok(rustix::process::getpgrp())
+}
+
+/// What this machine calls itself, without a domain.
+pub fn name() -> String {
+    let all = rustix::system::uname();
+    all.nodename().to_string_lossy().split('.').next().unwrap_or_default().to_owned()
+}
+
+/// An address of this machine other than loopback, for where it has no default route.
+pub fn address() -> Option<Ipv4Addr> {
+    // Each of its own is a leaf with this line below it.
+    let table = fs::read_to_string("/proc/net/fib_trie").ok()?;
+    let pairs = table.lines().zip(table.lines().skip(1));
+    let own = pairs.filter(|(_, below)| below.trim() == "/32 host LOCAL");
+    let mut own = own.filter_map(|(leaf, _)| leaf.rsplit(' ').next()?.parse().ok());
+    own.find(|ip: &Ipv4Addr| !ip.is_loopback())
+}
+
+/// How many files this process may have open, once it has asked for all that it can get.
+pub fn descriptors() -> u64 {
+    let limit = getrlimit(Resource::Nofile);
+    let current = Some(crate::load::http::failure::open_files_max());
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit }) {
+        tracing::debug!(%error, "the limit of open files stays as it is");
+    }
+    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
 impl Host {

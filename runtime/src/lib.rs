@@ -1,6 +1,8 @@
 //! The runtime: drives the core's machines with tokio, files and sockets, and generates the load.
 
+pub mod agent;
 pub mod api;
+pub mod backup;
 pub mod boot;
 pub mod calls;
 pub mod clock;
@@ -8,6 +10,7 @@ pub mod compare;
 pub mod config;
 pub mod demo;
 pub mod discovery;
+mod door;
 pub mod driver;
 pub mod events;
 pub mod files;
@@ -15,6 +18,7 @@ pub mod formation;
 pub mod host;
 pub mod load;
 pub mod local;
+pub mod monitor;
 pub mod node;
 pub mod plan_text;
 pub mod record;
@@ -23,3 +27,4 @@ pub mod sse;
 pub mod store;
 pub mod summary;
 pub mod transport;
+pub mod trust;

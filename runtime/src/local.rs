@@ -12,7 +12,7 @@ use crate::calls;
 use crate::events::EventLog;
 use crate::files::Shelf;
 use crate::node::{self, NodeError, Options, Orders, Running, Seat};
-use crate::transport::RoleName;
+use crate::trust::RoleName;
 use hyperscale_core::input::Input;
 use tokio::sync::mpsc;
 
@@ -59,9 +59,8 @@ impl Cluster {
             Options {
                 record: options.record.as_ref().map(file),
                 event_log: options.event_log.clone(),
-                environment: None,
-                sampling: None,
                 files: Some(options.files.clone()),
+                ..Options::default()
             }
         };
         let datacenter = DatacenterConfig { name: "local".to_owned(), managers: vec![MANAGER] };

@@ -25,12 +25,13 @@ use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use crate::driver::{Driver, DriverError, End, EngineOrder, World, sampler};
+use crate::driver::{Driver, DriverError, End, EngineOrder, Pulse, World, sampler};
 use crate::events::EventLog;
 use crate::files::{Keeper, Shelf};
 use crate::record::{Head, Held, Recorder};
-use crate::store::{Disk, Expect, Journal, Owner, StoreError};
-use crate::transport::{Datagrams, Dial, Hello, Peers, Receiver, RoleName};
+use crate::store::{Disk, Expect, Journal, StoreError};
+use crate::transport::{Endpoint, Hello, Peers};
+use crate::trust::{Identity, RoleName, Subject};
 use crate::{boot, calls};
 
 /// Why a node did not start or did not go on.
@@ -53,14 +54,6 @@ pub enum NodeError {
         /// What the system said.
         error: std::io::Error,
     },
-    /// The port for datagrams could not be opened.
-    #[error("cannot receive datagrams of members (UDP) on {addr}: {error}")]
-    Datagrams {
-        /// The address.
-        addr: SocketAddr,
-        /// What the system said.
-        error: std::io::Error,
-    },
     /// The load engine or the recording could not be started.
     #[error("{what}: {error}")]
     Io {
@@ -72,6 +65,13 @@ pub enum NodeError {
     /// The node's task ended by a panic.
     #[error("the node's task died")]
     Died,
+}
+
+impl NodeError {
+    /// An address could not be bound; without one, any port.
+    pub fn listen(addr: Option<SocketAddr>, error: io::Error) -> Self {
+        Self::Listen { addr: addr.map_or("any port".to_owned(), |addr| addr.to_string()), error }
+    }
 }
 
 /// Takes a worker's orders to its load engine; dropping it ends the engine.
@@ -109,6 +109,10 @@ pub struct Options {
     pub sampling: Option<Sampling>,
     /// Its stored files; a gate or a manager without has them beside its journal.
     pub files: Option<Shelf>,
+    /// What it shows to its peers; without it they talk in plain text.
+    pub identity: Option<Identity>,
+    /// Its folder has been given its first record, so an empty one is a lost one.
+    pub is_formed: bool,
 }
 
 /// What a node's measurements are compared with.
@@ -121,7 +125,7 @@ pub struct Sampling {
 /// So long before the time of a node that drains is up it ends what it still has.
 const LAST_WORDS: Duration = Duration::from_secs(5);
 /// Where a node's stored files are, beside its journal.
-const FILES: &str = "files";
+pub(crate) const FILES: &str = "files";
 const FILES_FAILED: &str = "the stored files";
 
 /// The environment of a node that names none.
@@ -130,19 +134,17 @@ pub const DEFAULT_ENVIRONMENT: &str = "default";
 /// A node that runs.
 #[derive(Debug)]
 pub struct Running {
-    /// Its queue.
-    pub inbox: mpsc::Sender<Input>,
-    /// Where it finds its peers.
-    pub peers: Peers,
-    /// Who it says it is.
-    pub hello: Hello,
+    /// What its connections need of it.
+    pub endpoint: Endpoint,
+    /// How it is.
+    pub pulse: Pulse,
     task: JoinHandle<Result<End, DriverError>>,
 }
 
 impl Running {
     /// Asks the node to finish what it has and take nothing new.
     pub async fn drain(&self) {
-        let _ = self.inbox.send(Input::Drain).await;
+        let _ = self.endpoint.inbox.send(Input::Drain).await;
     }
 
     /// Waits until the node has ended.
@@ -156,21 +158,6 @@ impl Running {
             Err(_) => Err(NodeError::Died),
         }
     }
-}
-
-/// Lets members speak to a node in datagrams, until the receiver is dropped.
-///
-/// # Errors
-/// [`NodeError::Datagrams`]; the node hears no member.
-pub async fn open_datagrams(
-    running: &Running,
-    addr: SocketAddr,
-    peers: Vec<Dial>,
-) -> Result<Receiver, NodeError> {
-    let bound = Datagrams::bind(addr, running.hello.clone(), peers, running.inbox.clone()).await;
-    let (datagrams, receiver) = bound.map_err(|error| NodeError::Datagrams { addr, error })?;
-    running.peers.connect_datagrams(datagrams);
-    Ok(receiver)
 }
 
 impl Drop for Running {
@@ -196,9 +183,10 @@ impl<'a> Start<'a> {
 
     /// A node with peers must have been formed; one alone forms itself.
     fn disk(&self, dir: &Path, group: &ConsensusConfig) -> Result<Disk, StoreError> {
-        let owner = Owner { cluster: self.cluster, role: self.role, node: self.node };
+        let owner = Subject { cluster: self.cluster, role: self.role, node: self.node };
         let alone = Expect::Any(DiskId::new(boot::entropy()));
-        Disk::open(dir, owner, if group.peers.is_empty() { alone } else { Expect::Formed })
+        let forms = group.peers.is_empty() && !self.options.is_formed;
+        Disk::open(dir, owner, if forms { alone } else { Expect::Formed })
     }
 
     fn recorder(
@@ -247,6 +235,7 @@ impl<'a> Start<'a> {
         let driver = Driver::new(node, world, disk.journal, inputs);
         let events = self.options.event_log.as_ref().map(|log| log.of(self.node));
         let driver = driver.recording(recorder).observed(events);
+        let pulse = driver.pulse();
         let task = tokio::spawn(driver.run(R::is_drained));
         let environment = self.options.environment.clone();
         let hello = Hello {
@@ -261,7 +250,8 @@ impl<'a> Start<'a> {
             features: Features::of_minor(VERSION.minor),
             format: segment::VERSION,
         };
-        Ok(Running { inbox, peers, hello, task })
+        let identity = self.options.identity.clone();
+        Ok(Running { endpoint: Endpoint { hello, identity, peers, inbox }, pulse, task })
     }
 }
 
@@ -384,24 +374,25 @@ impl Drop for Outside {
 }
 
 /// Runs a started node until `stop` resolves, then drains it: until it has ended, but no longer
-/// than `patience`, or until `stop` resolves again. The stages are the node's: nothing new is
+/// than `patience`. The stages are the node's: nothing new is
 /// taken, runs end or are handed over, what was reported is acknowledged, what waits for the
 /// journal has left. Its event log is closed after all of that.
 ///
 /// # Errors
 /// When the node failed.
-pub async fn until_stopped<F: Future<Output = ()>>(
+pub async fn until_stopped(
     mut running: Running,
     patience: Duration,
-    mut stop: impl FnMut() -> F,
+    stop: impl Future<Output = ()>,
 ) -> Result<(), NodeError> {
     tokio::select! {
         ended = running.ended() => return ended,
-        () = stop() => {}
+        () = stop => {}
     }
-    tracing::info!("draining; a second signal ends at once");
+    let Hello { role, node, .. } = running.endpoint.hello;
+    tracing::info!(%node, "this {role} hands over what it has, and stops");
     running.drain().await;
-    let inbox = running.inbox.clone();
+    let inbox = running.endpoint.inbox.clone();
     let time_up = async {
         let last_words = LAST_WORDS.min(patience / 3);
         tokio::time::sleep(patience - last_words).await;
@@ -410,9 +401,8 @@ pub async fn until_stopped<F: Future<Output = ()>>(
     };
     tokio::select! {
         ended = running.ended() => ended,
-        () = stop() => Ok(()),
         _ = time_up => {
-            tracing::warn!(?patience, "not drained in time; ending all the same");
+            tracing::warn!(%node, ?patience, "not drained in time; ending all the same");
             Ok(())
         }
     }

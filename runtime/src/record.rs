@@ -5,6 +5,7 @@
 use std::fmt::Write as _;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use hyperscale_core::time::Instant;
 use hyperscale_core::wire::codec::{self, CodecError};
 use serde::Serialize;
 
-use crate::transport::RoleName;
+use crate::trust::RoleName;
 
 /// The format's version.
 pub const FORMAT: u32 = 2;
@@ -93,7 +94,8 @@ impl Recorder {
         if let Some(dir) = path.parent() {
             fs::create_dir_all(dir)?;
         }
-        let mut out = BufWriter::new(OpenOptions::new().create(true).append(true).open(path)?);
+        let mut out =
+            BufWriter::new(OpenOptions::new().create(true).append(true).mode(0o600).open(path)?);
         serde_json::to_writer(&mut out, &(FORMAT, head))?;
         out.write_all(b"\n")?;
         out.flush()?;

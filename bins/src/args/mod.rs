@@ -1,14 +1,14 @@
 //! The command line's arguments.
 
 mod bench;
+mod operations;
+mod serve;
 mod shown;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
-use hyperscale_core::ids::DiskId;
 use hyperscale_core::limits::RATE_PER_SECOND_MAX;
 use hyperscale_core::plan::raw::{Changes, RawDuration};
 use hyperscale_runtime::load::sources::Sources;
@@ -18,6 +18,11 @@ use crate::daemon::SIGNALS;
 use crate::exit;
 use crate::log::{Format, HttpDebug};
 pub(crate) use bench::{Bench, Connection, Request};
+pub(crate) use operations::{
+    Authority, ConfigAction, DebugAction, Formation, MachineAction, Machines, PolicyAction, Role,
+    TokenAction,
+};
+pub(crate) use serve::{Roles, Serve};
 pub(crate) use shown::{Compare, Report, Shown, SummaryMode};
 
 /// A distributed load tester. To begin: hyperscale bench http://localhost:8080/
@@ -64,6 +69,9 @@ pub(crate) enum Command {
     Report(Report),
     /// Say what this machine lacks for making load, and what mends it
     Doctor,
+    /// Be a machine of a cluster: found one, join one, or start again
+    #[command(after_help = serve::EXAMPLES)]
+    Serve(Box<Serve>),
     /// Give a plan to a cluster
     Submit(Submit),
     /// Show one job, or all
@@ -135,8 +143,32 @@ pub(crate) enum Command {
         #[command(subcommand)]
         about: About,
     },
-    /// Show the cluster as a gate sees it; or found, join and inspect a node's state
-    #[command(args_conflicts_with_subcommands = true)]
+    /// List the machines of a cluster; or drain, resume or remove one
+    #[command(alias = "machine")]
+    Machines(Machines),
+    /// Create, list and revoke tokens of the API
+    #[command(alias = "tokens")]
+    Token {
+        #[command(subcommand)]
+        action: TokenAction,
+        #[command(flatten)]
+        remote: Remote,
+    },
+    /// Show or set where load may go, and how much a tenant may have
+    Policy {
+        #[command(subcommand)]
+        action: Option<PolicyAction>,
+        #[command(flatten)]
+        remote: Remote,
+    },
+    /// Collect what somebody needs who is to help with a cluster
+    Debug {
+        #[command(subcommand)]
+        action: DebugAction,
+        #[command(flatten)]
+        remote: Remote,
+    },
+    /// Show the cluster as a gate sees it, or back it up; found, join and inspect a node's state
     Cluster {
         #[command(subcommand)]
         action: Option<Formation>,
@@ -155,6 +187,14 @@ pub(crate) enum Command {
     /// Be a worker: make load
     #[command(after_help = SIGNALS)]
     Worker(Node),
+    /// Make a certificate authority, and certificates for nodes that are run from files
+    #[command(after_help = operations::AUTHORITY)]
+    Authority(Authority),
+    /// Ask about the file of a node
+    Config {
+        #[command(subcommand)]
+        action: ConfigAction,
+    },
     /// Print the JSON Schema of plans, for editors
     Schema,
     /// Print completions for a shell
@@ -193,43 +233,6 @@ pub(crate) struct Stats {
     pub(crate) json: bool,
     #[command(flatten)]
     pub(crate) remote: Remote,
-}
-
-/// What is done to the state of a gate or manager that does not run.
-#[derive(Subcommand, Clone, Debug)]
-pub(crate) enum Formation {
-    /// Found a group: once, on its first gate or manager
-    Init {
-        /// The node's TOML file
-        #[arg(long, value_name = "FILE")]
-        config: PathBuf,
-    },
-    /// Let a further gate or manager join the group of its peers
-    Join {
-        /// The node's TOML file
-        #[arg(long, value_name = "FILE")]
-        config: PathBuf,
-    },
-    /// Let a gate or manager that lost its disk join in the place of that disk
-    Replace {
-        /// The node's TOML file
-        #[arg(long, value_name = "FILE")]
-        config: PathBuf,
-        /// The lost disk, d17 or 17, as `cluster show` of a peer names it
-        #[arg(long, value_name = "OLD", value_parser = disk)]
-        disk: DiskId,
-    },
-    /// Print who a node is and where its journal stands; it may run
-    Show {
-        /// The node's TOML file
-        #[arg(long, value_name = "FILE")]
-        config: PathBuf,
-    },
-}
-
-fn disk(text: &str) -> Result<DiskId, String> {
-    let number = text.strip_prefix('d').unwrap_or(text).parse();
-    number.map(DiskId::new).map_err(|_| "not a disk like d17".to_owned())
 }
 
 #[derive(Args, Debug)]
@@ -366,37 +369,34 @@ pub(crate) struct Submit {
 }
 
 #[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "The cluster")]
 pub(crate) struct Remote {
-    /// A gate's address; repeat it for more
+    /// A gate's address; repeat it for more [default: the cluster of this machine's `serve`, else
+    /// http://127.0.0.1:7400]
     #[arg(
         long,
+        global = true,
         env = "HYPERSCALE_GATES",
         value_name = "URL",
-        value_delimiter = ',',
-        default_values_t = default_gates()
+        value_delimiter = ','
     )]
     pub(crate) gate: Vec<String>,
-    /// How long to try while no gate can answer, seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
-    pub(crate) timeout: u64,
-}
-
-/// The older name of the variable, else a gate on this machine.
-fn default_gates() -> Vec<String> {
-    let known = std::env::var("HYPERSCALE_GATE");
-    let known = known.unwrap_or_else(|_| "http://127.0.0.1:7400".to_owned());
-    known.split(',').map(str::to_owned).collect()
-}
-
-impl Remote {
-    pub(crate) const fn patience(&self) -> Duration {
-        Duration::from_secs(self.timeout)
-    }
+    /// From `hyperscale token create`; a machine that has a gate needs none
+    #[arg(long, global = true, env = "HYPERSCALE_TOKEN", hide_env_values = true)]
+    pub(crate) token: Option<String>,
+    /// Believe gates of these authorities, whichever the token names
+    #[arg(long, global = true, env = "HYPERSCALE_CA", value_name = "FILE")]
+    pub(crate) ca: Option<PathBuf>,
+    /// How long to try while no gate can answer, seconds [default: 30; a job that is being watched
+    /// is waited for]
+    #[arg(long, global = true, value_name = "SECONDS")]
+    pub(crate) timeout: Option<u64>,
 }
 
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
+    use hyperscale_core::ids::DiskId;
 
     use super::*;
 

@@ -3,25 +3,36 @@
 //! the patience ends. A gate that says who answers is followed there. Updates are resumed at
 //! whichever gate has them, after the last number seen.
 
+mod access;
+mod ask;
 mod backoff;
+mod gates;
 
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use hyperscale_runtime::api::stats::JobStats;
-use hyperscale_runtime::api::{Problem, view};
+use hyperscale_runtime::api::{self, Problem, view};
 use hyperscale_runtime::boot;
 use hyperscale_runtime::plan_text::Attached;
 use hyperscale_runtime::sse;
 use hyperscale_runtime::summary::Summary;
-use reqwest::{Method, Response, StatusCode, header};
+use hyperscale_runtime::trust::{self, Secret, explained};
+use reqwest::{Method, RequestBuilder, Response, StatusCode, header};
 use serde::de::DeserializeOwned;
 
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::plan_file::PlanFile;
+pub(crate) use access::{Access, PORT, state_dir, with_port};
+use ask::Ask;
 use backoff::Backoff;
+use gates::Gates;
 
+/// How long it tries, unless something else is said.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The same for a job that is known to run: the load goes on while gates have no majority.
+const LONGEST: Duration = Duration::from_hours(24 * 30);
 const CONNECT_WITHIN: Duration = Duration::from_secs(3);
 /// Longer than the gate waits for itself, and than two keep-alives of a stream.
 const SILENCE_MAX: Duration = Duration::from_secs(12);
@@ -42,19 +53,11 @@ pub(crate) struct Client {
     http: reqwest::Client,
     /// Whose answers come when all is sent.
     uploads: reqwest::Client,
-    gates: Vec<String>,
-    place: usize,
+    gates: Gates,
+    token: Option<Secret>,
     patience: Duration,
-}
-
-/// One request, repeatable.
-struct Ask<'a> {
-    method: Method,
-    path: String,
-    headers: Vec<(&'static str, String)>,
-    body: Option<&'a str>,
-    /// What the gate may lack.
-    files: &'a [Attached],
+    /// That, once it is known that a job runs.
+    patience_with_job: Duration,
 }
 
 /// Why an attempt gave nothing.
@@ -67,78 +70,71 @@ enum Miss {
     Never(Failure),
 }
 
-impl<'a> Ask<'a> {
-    fn new(method: Method, path: impl Into<String>) -> Self {
-        Self { method, path: path.into(), headers: Vec::new(), body: None, files: &[] }
-    }
-
-    fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {
-        self.headers.push((name, value.into()));
-        self
-    }
-
-    /// Whatever the last attempt heard, one before it may have reached a log.
-    fn doubted(&self, mut failure: Failure) -> Failure {
-        if failure.exit == Exit::Unavailable && self.method != Method::GET {
-            failure.message += "\nif a gate has taken it, it may still be done: ";
-            let key =
-                self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("idempotency-key"));
-            failure.message += &key.map_or("repeat it to be sure".to_owned(), |(_, key)| {
-                format!("repeat it with `--key {key}`, which makes no second job")
-            });
-        }
-        failure
-    }
-
-    fn attaching(self, files: &'a [Attached]) -> Self {
-        Self { files, ..self }
-    }
-
-    fn body(mut self, body: &'a str) -> Self {
-        self.body = Some(body);
-        self
-    }
-}
-
 impl Client {
-    /// A client that tries for `patience` before it gives up.
+    /// # Errors
+    /// When no gate is given, or an address is no URL that can be used with what is there.
+    pub(crate) fn new(access: Access) -> Result<Self, Failure> {
+        let Access { gates, token, anchor, patience, memory } = access;
+        let gates = Gates::new(&gates, token.is_some(), memory)?;
+        let builder = || {
+            let builder = trust::client_of_gates(anchor.clone()).map_err(Failure::other)?;
+            let builder = builder.connect_timeout(CONNECT_WITHIN);
+            Ok::<_, Failure>(builder.redirect(reqwest::redirect::Policy::none()))
+        };
+        let http = builder()?.read_timeout(SILENCE_MAX).build().map_err(Failure::other)?;
+        let uploads = builder()?.build().map_err(Failure::other)?;
+        let (patience, patience_with_job) =
+            patience.map_or((PATIENCE, LONGEST), |said| (said, said));
+        Ok(Self { http, uploads, gates, token, patience, patience_with_job })
+    }
+
+    /// The gates that it knows of, the one that answered last first.
+    pub(crate) fn gates(&self) -> Vec<String> {
+        self.gates.in_turn()
+    }
+
+    /// How long it tries.
+    pub(crate) const fn patience(&self) -> Duration {
+        self.patience
+    }
+
+    /// What a path says in JSON.
     ///
     /// # Errors
-    /// When no gate is given or an address is no HTTP URL.
-    pub(crate) fn new(gates: &[String], patience: Duration) -> Result<Self, Failure> {
-        let gates: Vec<String> =
-            gates.iter().map(|gate| gate.trim().trim_end_matches('/').to_owned()).collect();
-        for gate in &gates {
-            let parsed = reqwest::Url::parse(gate);
-            if !parsed.is_ok_and(|url| url.scheme() == "http" && url.has_host()) {
-                let message = format!("--gate {gate:?} is not an address like http://host:7400");
-                return Err(Failure::new(Exit::Usage, message));
-            }
-        }
-        if gates.is_empty() {
-            return Err(Failure::new(Exit::Usage, "--gate is missing"));
-        }
-        let builder = || {
-            let builder = reqwest::Client::builder().connect_timeout(CONNECT_WITHIN);
-            builder.redirect(reqwest::redirect::Policy::none())
-        };
-        let http = builder().read_timeout(SILENCE_MAX).build().map_err(Failure::other)?;
-        let uploads = builder().build().map_err(Failure::other)?;
-        Ok(Self { http, uploads, gates, place: 0, patience })
+    /// As every request: refused, or no gate in time.
+    pub(crate) async fn read<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, Failure> {
+        self.json(&Ask::new(Method::GET, path)).await
+    }
+
+    /// Any request, perhaps with JSON.
+    ///
+    /// # Errors
+    /// As every request.
+    pub(crate) async fn call(
+        &mut self,
+        method: Method,
+        path: &str,
+        body: Option<serde_json::Value>,
+    ) -> Result<Response, Failure> {
+        let (mut ask, body) = (Ask::new(method, path), body.map(|body| body.to_string()));
+        ask.body = body.as_deref().map(|body| ("application/json", body));
+        self.answer(&ask).await.map_err(|failure| ask.doubted(failure))
     }
 
     /// Creates the job of `key`, or finds it.
     ///
     /// # Errors
-    /// As every request: refused, or no gate in time.
+    /// As every request.
     pub(crate) async fn submit(
         &mut self,
         plan: &PlanFile,
         key: &str,
     ) -> Result<view::Submitted, Failure> {
         let ask = Ask::new(Method::POST, "/v1/jobs").header("idempotency-key", key);
-        let ask = ask.body(&plan.text).attaching(&plan.files);
-        self.json(&ask).await
+        let ask = ask.body("application/yaml", &plan.text).attaching(&plan.files);
+        let submitted = self.json(&ask).await?;
+        self.patience = self.patience_with_job;
+        Ok(submitted)
     }
 
     /// All jobs.
@@ -146,7 +142,7 @@ impl Client {
     /// # Errors
     /// As every request.
     pub(crate) async fn jobs(&mut self) -> Result<view::Jobs, Failure> {
-        self.json(&Ask::new(Method::GET, "/v1/jobs")).await
+        self.read("/v1/jobs").await
     }
 
     /// One job.
@@ -154,7 +150,7 @@ impl Client {
     /// # Errors
     /// As every request.
     pub(crate) async fn job(&mut self, job: &str) -> Result<view::Job, Failure> {
-        self.json(&Ask::new(Method::GET, format!("/v1/jobs/{job}"))).await
+        self.read(&format!("/v1/jobs/{job}")).await
     }
 
     /// What a job measured, in windows of this width.
@@ -162,7 +158,7 @@ impl Client {
     /// # Errors
     /// As every request.
     pub(crate) async fn stats(&mut self, job: &str, window: &str) -> Result<JobStats, Failure> {
-        self.json(&Ask::new(Method::GET, format!("/v1/jobs/{job}/stats?window={window}"))).await
+        self.read(&format!("/v1/jobs/{job}/stats?window={window}")).await
     }
 
     /// Cancels a job; `everything`: also what is `when: always`.
@@ -210,7 +206,7 @@ impl Client {
     /// # Errors
     /// As every request; also when the job has not ended.
     pub(crate) async fn result(&mut self, job: &str) -> Result<Summary, Failure> {
-        self.json(&Ask::new(Method::GET, format!("/v1/jobs/{job}/result"))).await
+        self.read(&format!("/v1/jobs/{job}/result")).await
     }
 
     /// Why a job's parts were placed where they were.
@@ -218,7 +214,7 @@ impl Client {
     /// # Errors
     /// As every request.
     pub(crate) async fn explain(&mut self, job: &str) -> Result<view::Explanation, Failure> {
-        self.json(&Ask::new(Method::GET, format!("/v1/jobs/{job}/explain"))).await
+        self.read(&format!("/v1/jobs/{job}/explain")).await
     }
 
     /// The cluster.
@@ -226,7 +222,7 @@ impl Client {
     /// # Errors
     /// As every request.
     pub(crate) async fn cluster(&mut self) -> Result<view::Cluster, Failure> {
-        self.json(&Ask::new(Method::GET, "/v1/cluster")).await
+        self.read("/v1/cluster").await
     }
 
     /// Shows every update of a job to `on_update` until it has ended; resumes where a stream broke.
@@ -245,8 +241,9 @@ impl Client {
                 .header("accept", "text/event-stream")
                 .header("last-event-id", after.to_string());
             let stream = self.answer(&ask).await?;
+            self.patience = self.patience_with_job;
             let before = after;
-            if self.read(stream, &mut after, &mut on_update).await {
+            if self.listen(stream, &mut after, &mut on_update).await {
                 return Ok(());
             }
             if after > before {
@@ -263,7 +260,7 @@ impl Client {
     }
 
     /// Whether the stream came to the job's end.
-    async fn read(
+    async fn listen(
         &self,
         response: Response,
         after: &mut u64,
@@ -296,7 +293,7 @@ impl Client {
         let mut waits = Waits::new(self.patience);
         loop {
             let text = self.answer(ask).await.map_err(|failure| ask.doubted(failure))?.text().await;
-            let parsed = text.map_err(|error| chain(&error)).and_then(|text| {
+            let parsed = text.map_err(|error| explained(&error)).and_then(|text| {
                 serde_json::from_str(&text).map_err(|error| format!("no API of a gate: {error}"))
             });
             match parsed {
@@ -315,22 +312,26 @@ impl Client {
             hasty = hasty.saturating_sub(1);
             let attempt = tokio::time::timeout(within, self.attempt(ask)).await;
             let silent = |_| {
-                let gate = self.gates.get(self.place).map_or("", String::as_str);
+                let gate = self.gates.current();
                 Err(Miss::Again { asked: None, why: format!("{gate} did not answer in time") })
             };
             match attempt.unwrap_or_else(silent) {
-                Ok(response) => return Ok(response),
+                Ok(response) => {
+                    let named = response.headers().get(api::GATES).and_then(|of| of.to_str().ok());
+                    self.gates.on_answered(named);
+                    return Ok(response);
+                }
                 Err(Miss::Never(failure)) => return Err(failure),
                 Err(Miss::Files(files)) => match self.upload(ask.files, &files).await {
                     // Bringing them is no waiting.
                     Ok(()) => waits = Waits { backoff: waits.backoff, ..Waits::new(self.patience) },
                     Err(why) => {
-                        self.place = (self.place + 1) % self.gates.len();
+                        self.gates.pass_over();
                         waits.next(None, &why).await?;
                     }
                 },
                 Err(Miss::Again { asked, why }) => {
-                    self.place = (self.place + 1) % self.gates.len();
+                    self.gates.pass_over();
                     waits.next(asked, &why).await?;
                 }
             }
@@ -339,7 +340,7 @@ impl Client {
 
     /// Brings a gate what it lacks.
     async fn upload(&self, files: &[Attached], missing: &[String]) -> Result<(), String> {
-        let gate = self.gates.get(self.place).map_or("", String::as_str);
+        let gate = self.gates.current();
         for name in missing {
             let named = |one: &&Attached| one.file.hash.to_string() == *name;
             let file = files.iter().find(named).ok_or_else(|| {
@@ -347,8 +348,12 @@ impl Client {
             })?;
             let url = format!("{gate}/v1/files/{name}");
             let within = UPLOAD_WITHIN + Duration::from_secs(file.file.bytes / UPLOADED_PER_SECOND);
-            let sent = self.uploads.put(&url).body(file.bytes.clone()).timeout(within).send();
-            let response = sent.await.map_err(|error| format!("{url}: {}", chain(&error)))?;
+            let sent = self
+                .authorised(self.uploads.put(&url), &url)
+                .body(file.bytes.clone())
+                .timeout(within)
+                .send();
+            let response = sent.await.map_err(|error| format!("{url}: {}", explained(&error)))?;
             if !response.status().is_success() {
                 let problem: Option<Problem> = response.json().await.ok();
                 let why = problem.map_or_else(String::new, |problem| problem.detail);
@@ -359,7 +364,7 @@ impl Client {
     }
 
     async fn attempt(&self, ask: &Ask<'_>) -> Result<Response, Miss> {
-        let gate = self.gates.get(self.place).map_or("", String::as_str);
+        let gate = self.gates.current();
         let mut url = format!("{gate}{}", ask.path);
         for _ in 0..=REDIRECTS_MAX {
             let response = self.send(ask, &url).await?;
@@ -376,20 +381,32 @@ impl Client {
     }
 
     async fn send(&self, ask: &Ask<'_>, url: &str) -> Result<Response, Miss> {
-        let mut request = self.http.request(ask.method.clone(), url);
+        let mut request = self.authorised(self.http.request(ask.method.clone(), url), url);
         for (name, value) in &ask.headers {
             request = request.header(*name, value);
         }
-        if let Some(body) = ask.body {
-            request =
-                request.header(header::CONTENT_TYPE, "application/yaml").body(body.to_owned());
+        if let Some((kind, body)) = ask.body {
+            request = request.header(header::CONTENT_TYPE, kind).body(body.to_owned());
         }
         request.send().await.map_err(|error| {
             if error.is_builder() {
-                return Miss::Never(Failure::new(Exit::Usage, chain(&error)));
+                return Miss::Never(Failure::new(Exit::Usage, explained(&error)));
             }
-            Miss::Again { asked: None, why: format!("{url}: {}", chain(&error)) }
+            let why = explained(&error);
+            let failure = Failure::other(format!("{url}: {why}"));
+            if why == trust::FOREIGN && self.gates.len() == 1 {
+                return Miss::Never(failure);
+            }
+            Miss::Again { asked: None, why: failure.message }
         })
+    }
+
+    /// A token never travels in plain text.
+    fn authorised(&self, request: RequestBuilder, url: &str) -> RequestBuilder {
+        match self.token.as_ref().filter(|_| url.starts_with("https://")) {
+            Some(token) => request.bearer_auth(token.reveal()),
+            None => request,
+        }
     }
 }
 
@@ -400,7 +417,7 @@ fn elsewhere(response: &Response) -> Option<String> {
     }
     let location = response.headers().get(header::LOCATION)?.to_str().ok()?;
     let next = response.url().join(location).ok()?;
-    (next.scheme() == "http").then(|| next.to_string())
+    (next.scheme() == response.url().scheme()).then(|| next.to_string())
 }
 
 async fn refused(url: &str, response: Response) -> Miss {
@@ -430,11 +447,17 @@ struct Waits {
     deadline: Instant,
     patience: Duration,
     backoff: Backoff,
+    is_told: bool,
 }
 
 impl Waits {
     fn new(patience: Duration) -> Self {
-        Self { deadline: Instant::now() + patience, patience, backoff: Backoff::default() }
+        Self {
+            deadline: Instant::now() + patience,
+            patience,
+            backoff: Backoff::default(),
+            is_told: false,
+        }
     }
 
     async fn next(&mut self, asked: Option<Duration>, why: &str) -> Result<(), Failure> {
@@ -444,21 +467,14 @@ impl Waits {
             let message = format!("no gate could do it within {patience} s: {why}");
             return Err(Failure::new(Exit::Unavailable, message));
         }
+        if !self.is_told && self.deadline - self.patience + PATIENCE < Instant::now() {
+            tracing::warn!(why, "no gate can answer; still trying");
+            self.is_told = true;
+        }
         tracing::debug!(?wait, why, "another attempt");
         tokio::time::sleep(wait).await;
         Ok(())
     }
-}
-
-/// An error with its causes; the first alone seldom says why.
-fn chain(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(inner) = source {
-        text = format!("{text}: {inner}");
-        source = inner.source();
-    }
-    text
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ async fn served_among(gate: Gate, others: api::Others) -> (String, oneshot::Send
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address: SocketAddr = listener.local_addr().expect("an address");
     let (stop, stopped) = oneshot::channel::<()>();
-    tokio::spawn(api::serve(listener, gate, others, async {
+    tokio::spawn(api::serve(listener, gate, api::Site::among(others), async {
         let _ = stopped.await;
     }));
     (format!("http://{address}/"), stop)
@@ -36,7 +36,8 @@ async fn closed() -> String {
 }
 
 fn client(gates: &[String], patience: u64) -> Client {
-    Client::new(gates, Duration::from_secs(patience)).expect("a client")
+    let patience = Some(Duration::from_secs(patience));
+    Client::new(Access { gates: gates.to_vec(), patience, ..Access::default() }).expect("a client")
 }
 
 #[tokio::test]
@@ -105,7 +106,8 @@ async fn what_can_never_work_is_not_tried_again() {
         .expect_err("no plan");
     assert_eq!(failure.exit, Exit::Invalid);
     for gate in ["127.0.0.1:7400", "https://a", "ftp://a", ""] {
-        let failure = Client::new(&[gate.to_owned()], Duration::ZERO).expect_err(gate);
+        let failure = Client::new(Access { gates: vec![gate.to_owned()], ..Access::default() })
+            .expect_err(gate);
         assert_eq!(failure.exit, Exit::Usage, "{gate}");
     }
 }
@@ -210,7 +212,7 @@ async fn gates_that_name_each_other_are_given_up() {
     let address = listener.local_addr().expect("an address");
     let gate = fake::gate(|_, _| Some(Reply::Refused(Refusal::Elsewhere { gate: OTHER })));
     let others = api::Others::from([(OTHER, address.to_string())]);
-    tokio::spawn(api::serve(listener, gate, others, std::future::pending()));
+    tokio::spawn(api::serve(listener, gate, api::Site::among(others), std::future::pending()));
     let failure = client(&[format!("http://{address}")], 0).jobs().await.expect_err("a circle");
     assert_eq!(failure.exit, Exit::Unavailable);
     assert!(failure.message.contains("every gate names another"), "{failure}");

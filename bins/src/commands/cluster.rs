@@ -1,7 +1,7 @@
 //! `cluster init`, `join`, `replace` and `show`: the state directory of one gate or manager,
 //! offline.
 
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,10 +10,10 @@ use hyperscale_core::ids::{ClusterId, DiskId, NodeId};
 use hyperscale_core::wire::frame::MAGIC;
 use hyperscale_runtime::config::{self, VoterFile};
 use hyperscale_runtime::formation::{self, Founded, Founding, Standing};
-use hyperscale_runtime::store::Owner;
-use hyperscale_runtime::transport::{Dial, RoleName};
+use hyperscale_runtime::transport::Dial;
+use hyperscale_runtime::trust::{RoleName, Subject};
 
-use crate::args::Formation;
+use crate::args::{Formation, Remote};
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
@@ -22,8 +22,8 @@ use crate::output;
 const PATIENCE: Duration = Duration::from_millis(500);
 
 /// What a file says of its node.
-struct Subject {
-    owner: Owner,
+struct Voter {
+    owner: Subject,
     dir: PathBuf,
     peers: Vec<Dial>,
 }
@@ -32,12 +32,13 @@ struct Subject {
 ///
 /// # Errors
 /// Exit 104; nothing was changed unless the message says so.
-pub(crate) fn perform(action: &Formation) -> Result<Exit, Failure> {
+pub(crate) async fn perform(action: &Formation, remote: &Remote) -> Result<Exit, Failure> {
     let lines = match action {
+        Formation::Backup { file } => return super::saving::backup(remote, file).await,
         Formation::Init { config } => founded(config, Founding::Init)?,
         Formation::Join { config } => founded(config, Founding::Join)?,
         Formation::Replace { config, disk } => founded(config, Founding::Replace(*disk))?,
-        Formation::Show { config } => shown(&subject(config)?)?,
+        Formation::Show { config } => shown(&voter(config)?)?,
     };
     for line in lines {
         output::line(line)?;
@@ -45,37 +46,38 @@ pub(crate) fn perform(action: &Formation) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-fn subject(config: &Path) -> Result<Subject, Failure> {
-    let (cluster, role, node, dir, peers) = match config::read_voter(config).map_err(invalid)? {
-        VoterFile::Gate(file) => {
-            let peers = file.dials();
-            (file.cluster, RoleName::Gate, file.node, file.state_dir, peers)
-        }
-        VoterFile::Manager(file) => {
-            let peers = file.dials();
-            (file.cluster, RoleName::Manager, file.node, file.state_dir, peers)
-        }
-    };
-    let owner = Owner { cluster: ClusterId::new(cluster), role, node: NodeId::new(node) };
-    Ok(Subject { owner, dir, peers })
+fn voter(config: &Path) -> Result<Voter, Failure> {
+    let (cluster, role, node, dir, peers) =
+        match config::read_voter(config).map_err(Failure::invalid)? {
+            VoterFile::Gate(file) => {
+                let peers = file.dials();
+                (file.cluster, RoleName::Gate, file.node, file.state_dir, peers)
+            }
+            VoterFile::Manager(file) => {
+                let peers = file.dials();
+                (file.cluster, RoleName::Manager, file.node, file.state_dir, peers)
+            }
+        };
+    let owner = Subject { cluster: ClusterId::new(cluster), role, node: NodeId::new(node) };
+    Ok(Voter { owner, dir, peers })
 }
 
 fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
-    let Subject { owner, dir, peers } = subject(config)?;
+    let Voter { owner, dir, peers } = voter(config)?;
     if how != Founding::Init && peers.is_empty() {
         let message = format!("{}: no peers to join are configured", config.display());
-        return Err(invalid(message));
+        return Err(Failure::invalid(message));
     }
     if how == Founding::Init
         && let Some(Dial { node, addr }) = peers.iter().find(|peer| is_running(peer))
     {
-        return Err(invalid(format!(
+        return Err(Failure::invalid(format!(
             "peer {node} runs at {addr}, and `init` would found a second group beside it; nothing \
              was changed. A node that lost its state takes `cluster replace`, a new one `cluster \
              join`. For a new group, stop its peers first"
         )));
     }
-    let Founded { disk, group } = formation::found(&dir, owner, how).map_err(invalid)?;
+    let Founded { disk, group } = formation::found(&dir, owner, how).map_err(Failure::invalid)?;
     let mut lines = vec![format!("{}: {owner}, disk {disk}", dir.display())];
     lines.push(match (how, group) {
         (Founding::Init, Some(group)) => format!("founded group {group} with this node alone"),
@@ -91,19 +93,21 @@ fn is_running(peer: &Dial) -> bool {
     found.any(|addr| greets(addr).unwrap_or(false))
 }
 
-/// A proxy accepts connections whether anybody is behind it or not; a node speaks first.
+/// A proxy accepts connections whether anybody is behind it or not; a node answers: with its
+/// greeting, or with an alert of TLS.
 fn greets(addr: SocketAddr) -> io::Result<bool> {
     let mut stream = TcpStream::connect_timeout(&addr, PATIENCE)?;
     stream.set_read_timeout(Some(PATIENCE))?;
+    stream.write_all(&[0; 8])?;
     let mut first = MAGIC.map(|_| 0);
     stream.read_exact(&mut first)?;
-    Ok(first == MAGIC)
+    Ok(first == MAGIC || first.starts_with(&[0x15, 3]))
 }
 
-fn shown(subject: &Subject) -> Result<Vec<String>, Failure> {
-    let Subject { owner, dir, .. } = subject;
-    let Some(standing) = formation::standing(dir, *owner).map_err(invalid)? else {
-        return Err(invalid(format!("{} holds no state of {owner}", dir.display())));
+fn shown(voter: &Voter) -> Result<Vec<String>, Failure> {
+    let Voter { owner, dir, .. } = voter;
+    let Some(standing) = formation::standing(dir, *owner).map_err(Failure::invalid)? else {
+        return Err(Failure::invalid(format!("{} holds no state of {owner}", dir.display())));
     };
     let Standing { disk, running, group, joins, term, vote, membership, last } = standing;
     let running = if running { ", running" } else { "" };
@@ -127,10 +131,6 @@ fn named(disk: Option<DiskId>) -> String {
     disk.map_or("nobody".to_owned(), |disk| format!("disk {disk}"))
 }
 
-fn invalid(message: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Invalid, message)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -146,17 +146,18 @@ mod tests {
         path
     }
 
-    const PEERS: &str = "peers = [{node = 2, addr = \"a:1\"}, {node = 3, addr = \"b:1\"}]\n";
+    const PEERS: &str =
+        "peers = [{node = 2, addr = \"127.0.0.1:2\"}, {node = 3, addr = \"127.0.0.1:3\"}]\n";
 
     fn show(config: &Path) -> Vec<String> {
-        shown(&subject(config).expect("valid")).expect("shown")
+        shown(&voter(config).expect("valid")).expect("shown")
     }
 
     #[test]
     fn init_founds_once_and_show_tells() {
         let dir = tempfile::tempdir().expect("a folder");
         let config = file(dir.path(), PEERS);
-        let failure = perform(&Formation::Show { config: config.clone() }).expect_err("empty");
+        let failure = shown(&voter(&config).expect("valid")).expect_err("empty");
         assert!(failure.message.contains("holds no state of manager n2 of cluster c1"));
         let lines = founded(&config, Founding::Init).expect("founded");
         assert!(lines[0].contains("manager n2 of cluster c1, disk d"), "{lines:?}");

@@ -2,8 +2,8 @@
 
 use hyperscale_runtime::api::view;
 
+use super::remote::client;
 use crate::args::Remote;
-use crate::client::Client;
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
@@ -13,7 +13,7 @@ use crate::output;
 /// # Errors
 /// As every request.
 pub(crate) async fn explain(remote: &Remote, job: &str, json: bool) -> Result<Exit, Failure> {
-    let mut client = Client::new(&remote.gate, remote.patience())?;
+    let mut client = client(remote)?;
     let told = client.explain(job).await?;
     if json {
         output::json(&told)?;

@@ -1,17 +1,23 @@
 //! What each command does. Those of one cluster are in `remote`, those of one process in `run`.
 
+mod access;
+mod authority;
 pub(crate) mod bench;
 mod cluster;
 mod doctor;
 mod explain;
 mod forecast;
 mod kept;
+mod machines;
 pub(crate) mod remote;
 mod run;
+mod saving;
 mod scaffold;
+mod serve;
+mod settings;
 mod windows;
 
-use crate::args::{About, Command, SummaryMode};
+use crate::args::{About, Command, ConfigAction, DebugAction, SummaryMode};
 use crate::closing::Closing;
 use crate::exit::Exit;
 use crate::failure::Failure;
@@ -65,7 +71,18 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
         Command::Explain(args) | Command::Job { about: About::Explain(args) } => {
             explain::explain(&args.remote, &args.job, args.json).await
         }
-        Command::Cluster { action: Some(action), .. } => cluster::perform(action),
+        Command::Serve(args) => serve::serve(args).await,
+        Command::Machines(args) => machines::perform(args).await,
+        Command::Token { action, remote } => access::token(remote, action).await,
+        Command::Policy { action, remote } => access::policy(remote, action.as_ref()).await,
+        Command::Debug { action: DebugAction::Bundle { file }, remote } => {
+            saving::bundle(remote, file).await
+        }
+        Command::Authority(args) => authority::perform(args),
+        Command::Config { action: ConfigAction::Explain { file } } => settings::explain(file),
+        Command::Cluster { action: Some(action), remote, .. } => {
+            cluster::perform(action, remote).await
+        }
         Command::Cluster { action: None, json, remote } => remote::cluster(remote, *json).await,
         Command::Gate(args) => daemon::serve(args, nodes::run_gate).await,
         Command::Manager(args) => daemon::serve(args, nodes::run_manager).await,

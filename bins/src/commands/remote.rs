@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::sync::mpsc;
 
 use crate::args::{Remote, Submit, SummaryMode};
-use crate::client::Client;
+use crate::client::{Access, Client};
 use crate::closing::Closing;
 use crate::exit::Exit;
 use crate::failure::Failure;
@@ -26,7 +26,7 @@ const CLUSTER_EVERY: Duration = Duration::from_secs(2);
 const WINDOWS_WITHIN: Duration = Duration::from_secs(5);
 
 pub(super) fn client(remote: &Remote) -> Result<Client, Failure> {
-    Client::new(&remote.gate, remote.patience())
+    Client::new(Access::of(remote)?)
 }
 
 pub(crate) async fn submit(args: &Submit, color: bool) -> Result<Exit, Failure> {
@@ -205,8 +205,8 @@ pub(crate) async fn status(
                 let submitted = job.times.submitted_at.as_deref().unwrap_or("-");
                 let marks = marks(job.degraded, job.thresholds_failed);
                 output::line(format_args!(
-                    "{:<8} {status:<12} {submitted:<21} {}{marks}",
-                    job.id, job.name
+                    "{:<8} {status:<12} {submitted:<21} {:<16} {}{marks}",
+                    job.id, job.tenant, job.name
                 ))?;
             }
         }

@@ -155,7 +155,7 @@ async fn open(
         // Either way the run is over.
         let _ = stopped.await;
     };
-    tokio::spawn(api::serve(listener, gate, api::Others::default(), stopped));
+    tokio::spawn(api::serve(listener, gate, api::Site::default(), stopped));
     Ok(Some((stop, scale.unwrap_or_default())))
 }
 

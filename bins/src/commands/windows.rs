@@ -3,8 +3,8 @@
 use hyperscale_runtime::api::stats::{JobStats, Window, WorkflowStats};
 use hyperscale_runtime::summary::seconds;
 
+use super::remote::client;
 use crate::args::Stats;
-use crate::client::Client;
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
@@ -14,7 +14,7 @@ use crate::output;
 /// # Errors
 /// As every request.
 pub(crate) async fn stats(args: &Stats) -> Result<Exit, Failure> {
-    let mut client = Client::new(&args.remote.gate, args.remote.patience())?;
+    let mut client = client(&args.remote)?;
     let told = client.stats(&args.job, &args.window).await?;
     if args.json {
         output::json(&told)?;

@@ -3,6 +3,9 @@
 use std::time::Duration;
 
 use hyperscale_core::report::JobStatus;
+use hyperscale_runtime::trust::{Anchor, Secret, client_of_gates};
+use reqwest::header::AUTHORIZATION;
+use reqwest::redirect::Policy;
 use reqwest::{Client, RequestBuilder};
 use serde_json::Value;
 use sim::scenario::{Answer, Outcome, PartOutcome, Question};
@@ -23,9 +26,13 @@ pub(crate) struct Api {
 
 impl Api {
     /// On a runtime whose threads live there.
-    pub(crate) fn new(handle: Handle) -> Self {
-        let client = Client::builder().timeout(SILENT_AFTER).no_proxy().build().unwrap();
-        Self { client, handle }
+    pub(crate) fn new(handle: Handle, token: &Secret) -> Self {
+        let bearer = format!("Bearer {}", token.reveal()).parse().unwrap();
+        let builder = client_of_gates(Anchor::Pinned(token.pin())).unwrap();
+        let builder = builder.default_headers([(AUTHORIZATION, bearer)].into_iter().collect());
+        // The library would drop the token on its way to another gate.
+        let builder = builder.redirect(Policy::none());
+        Self { client: builder.timeout(SILENT_AFTER).no_proxy().build().unwrap(), handle }
     }
 
     /// Where its requests run.

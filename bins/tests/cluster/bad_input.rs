@@ -112,7 +112,10 @@ fn no_group_is_founded_beside_a_peer_that_runs() {
         peer.local_addr().unwrap()
     );
     fs::write(&config, text).unwrap();
-    std::thread::spawn(move || peer.accept().unwrap().0.write_all(&MAGIC));
+    std::thread::spawn(move || {
+        let (mut stream, _) = peer.accept().unwrap();
+        stream.write_all(&MAGIC).and_then(|()| std::io::copy(&mut stream, &mut std::io::sink()))
+    });
     let form = |how| {
         run(
             env!("CARGO_BIN_EXE_hyperscale"),

@@ -31,10 +31,27 @@ pub(crate) fn numbered(topology: Topology, wanted: u64) -> Option<Node> {
     topology.nodes().into_iter().find(|node| number(*node) == wanted)
 }
 
+/// Whether clusters do without TLS and tokens: to see what those cost.
+pub(crate) fn is_plain() -> bool {
+    std::env::var_os("HYPERSCALE_PLAIN").is_some()
+}
+
 /// A node's file.
 pub(crate) fn config(topology: Topology, node: Node, places: &Places, dir: &Path) -> String {
     let state = dir.join(node.to_string());
     let mut text = format!("cluster = 7\nnode = {}\n", number(node));
+    if is_plain() {
+        text += "insecure = true\n";
+    } else {
+        let [ca, cert, key, root] =
+            ["ca", "pem", "key", "token"].map(|kind| state.with_extension(kind));
+        let root = if matches!(node, Node::Gate(_)) {
+            format!(", root_token = {root:?}")
+        } else {
+            String::new()
+        };
+        let _ = writeln!(text, "tls = {{ca = {ca:?}, cert = {cert:?}, key = {key:?}{root}}}");
+    }
     let lease = format!("lease = {{ttl_ms = {}, drift_ppm = {DRIFT_PPM}}}\n", TTL.as_millis());
     match node {
         Node::Gate(_) => {

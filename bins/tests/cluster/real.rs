@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use hyperscale_runtime::trust::Secret;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use sim::scenario::load::named;
@@ -39,6 +40,7 @@ pub(crate) struct Real {
     start: Instant,
     target: Target,
     api: Api,
+    token: Secret,
     answers: Arc<Mutex<BTreeMap<Ticket, Answer>>>,
     tickets: Ticket,
     runtimes: [Option<Runtime>; 2],
@@ -60,23 +62,27 @@ impl Real {
         let serving = runtime_in(&network);
         let target = Target::start(serving.handle(), network.hub());
         let places = places(&network, topology);
+        let dir = tempfile::tempdir().unwrap();
+        let token = authority(dir.path(), &[]);
         let mut cluster = Self {
             topology,
             processes: BTreeMap::new(),
             places,
             start: Instant::now(),
             target,
-            api: Api::new(runtime.handle().clone()),
+            api: Api::new(runtime.handle().clone(), &token),
+            token,
             answers: Arc::default(),
             tickets: 0,
             runtimes: [Some(runtime), Some(serving)],
             network,
-            dir: tempfile::tempdir().unwrap(),
+            dir,
         };
         for node in topology.nodes() {
             let text = files::config(topology, node, &cluster.places, cluster.dir.path());
             fs::write(cluster.file(node, "toml"), text).unwrap();
         }
+        cluster.certify();
         prepare(&cluster);
         let datacenters = (0..topology.datacenters).map(Group::Managers);
         for group in datacenters.chain([Group::Gates]) {
@@ -87,6 +93,12 @@ impl Real {
         }
         cluster.ready();
         cluster
+    }
+
+    /// Gives every node new files with its certificate.
+    pub(crate) fn certify(&self) {
+        let files = self.topology.nodes().into_iter().map(|node| self.file(node, "toml"));
+        authority(self.dir.path(), &files.filter(|_| !files::is_plain()).collect::<Vec<_>>());
     }
 
     /// A group of one forms by itself.
@@ -131,21 +143,24 @@ impl Real {
         self.network.has_cuts()
     }
 
-    /// Runs the command line against every gate of this cluster.
-    pub(crate) fn cli(&self, args: &[&str]) -> Output {
+    /// The command line, against every gate of this cluster.
+    fn client(&self, args: &[&str]) -> Command {
         let gates = self.topology.members(Group::Gates);
         let gates: Vec<String> = gates.into_iter().map(|gate| self.url(gate)).collect();
         let mut command = self.network.client_command(CLI);
         command.args(args).env("HYPERSCALE_GATE", gates.join(",")).stdin(Stdio::null());
-        command.env("HYPERSCALE_SUMMARY", "full").output().unwrap()
+        command.env("HYPERSCALE_TOKEN", self.token.reveal()).env("XDG_CACHE_HOME", self.dir.path());
+        command
     }
 
-    /// Starts the command line against every gate; its lines come with the time since the start.
+    /// Runs it.
+    pub(crate) fn cli(&self, args: &[&str]) -> Output {
+        self.client(args).env("HYPERSCALE_SUMMARY", "full").output().unwrap()
+    }
+
+    /// Starts it; its lines come with the time since the start.
     pub(crate) fn cli_lines(&self, args: &[&str]) -> (Child, Lines) {
-        let gates = self.topology.members(Group::Gates);
-        let gates: Vec<String> = gates.into_iter().map(|gate| self.url(gate)).collect();
-        let mut command = self.network.client_command(CLI);
-        command.args(args).env("HYPERSCALE_GATE", gates.join(",")).stdin(Stdio::null());
+        let mut command = self.client(args);
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = Lines::default();
         let (source, sink) = (child.stdout.take().unwrap(), Arc::clone(&lines));
@@ -237,14 +252,14 @@ impl Real {
     }
 
     fn url(&self, gate: Node) -> String {
-        format!("http://{}", self.places.api[&gate])
+        format!("{}://{}", if files::is_plain() { "http" } else { "https" }, self.places.api[&gate])
     }
 
-    fn file(&self, node: Node, kind: &str) -> PathBuf {
+    pub(crate) fn file(&self, node: Node, kind: &str) -> PathBuf {
         self.dir.path().join(format!("{node}.{kind}"))
     }
 
-    fn signal(&self, node: Node, signal: Signal) {
+    pub(crate) fn signal(&self, node: Node, signal: Signal) {
         if let Some(child) = self.processes.get(&node) {
             // It may have ended by itself.
             let _ = kill_process(Pid::from_child(child), signal);
@@ -409,6 +424,14 @@ impl Drop for Real {
             runtime.shutdown_background();
         }
     }
+}
+
+/// Has the authority of a cluster certify these files; gives the token of an admin.
+fn authority(dir: &Path, files: &[PathBuf]) -> Secret {
+    let dir = dir.join("authority");
+    let output = Command::new(CLI).arg("authority").arg(&dir).args(files).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    hyperscale_runtime::config::token(&dir.join("root.token")).unwrap()
 }
 
 /// A runtime whose threads live where clients do: a thread starts in its parent's namespace.

@@ -3,13 +3,13 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::Path;
-use axum::http::{HeaderMap, StatusCode, header};
-use futures_util::StreamExt as _;
+use axum::http::{HeaderMap, StatusCode};
 use hyperscale_core::ids::FileHash;
 use hyperscale_core::input::FileNews;
 use hyperscale_core::plan::StoredFile;
 use tokio::sync::mpsc;
 
+use super::intake::{self, Paced};
 use super::{Answer, Api, Problem, view};
 use crate::files::{Shelf, Upload, UploadError};
 
@@ -24,16 +24,13 @@ pub(super) async fn put(
     body: Body,
 ) -> Answer<(StatusCode, Json<view::Stored>)> {
     let name: FileHash = name.parse().map_err(|wrong: &str| Problem::bad_request(wrong))?;
-    let _place = api.uploading.clone().try_acquire_owned().map_err(|_| Problem::too_busy())?;
-    let length = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok());
-    let length = length.and_then(|length| length.parse().ok()).unwrap_or(0);
+    let _place = api.intake.uploads.take(&api.caller.name, 1).ok_or_else(Problem::too_busy)?;
+    let length = intake::length(&headers);
     let (pieces, received) = mpsc::channel(PIECES_MAX);
     let shelf = api.gate.files().clone();
     let written = tokio::task::spawn_blocking(move || write(shelf, (name, length), received));
-    let mut stream = body.into_data_stream();
-    while let Some(piece) = stream.next().await {
-        let piece = piece
-            .map_err(|error| Problem::bad_request(format!("the body cannot be read: {error}")))?;
+    let mut body = Paced::new(body);
+    while let Some(piece) = body.next().await? {
         if pieces.send(Some(piece)).await.is_err() {
             // It was refused, and why is known below.
             break;

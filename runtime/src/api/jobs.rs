@@ -1,9 +1,9 @@
 //! Submitting, listing, showing and cancelling jobs.
 
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use axum::Json;
-use axum::body::{Body, to_bytes};
+use axum::body::Body;
 use axum::extract::{Path, Query};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Html;
@@ -15,22 +15,12 @@ use hyperscale_core::plan::Draws;
 use serde::Deserialize;
 
 use super::archive::Told;
-use super::{Answer, Api, Problem, plan, view};
+use super::{Answer, Api, Problem, view};
 use crate::summary::Summary;
 
-/// Bytes of a submitted plan's text.
-pub const BODY_BYTES_MAX: usize = 2 * limits::PLAN_BYTES_MAX;
-/// How long a client may take to send its plan.
-const BODY_WITHIN: Duration = Duration::from_secs(30);
-
 pub(super) async fn submit(api: Api, headers: HeaderMap, body: Body) -> Answer<Response> {
-    let key = key(&headers)?;
-    let reading = api.reading.clone().try_acquire_owned().map_err(|_| Problem::too_busy())?;
-    let text = text(&headers, body).await?;
-    let mut plan = tokio::task::spawn_blocking(move || plan::checked(&text))
-        .await
-        .map_err(|_| Problem::unexpected())??;
-    drop(reading);
+    let key = api.caller.key(key(&headers)?);
+    let mut plan = api.plan(&headers, body).await?;
     plan.seed = Draws::seed(plan.seed, &key);
     let command = Command::Submit { key, plan: Box::new(plan) };
     let Reply::Submitted { job, existing } = api.ask_patiently(command).await? else {
@@ -46,7 +36,8 @@ pub(super) async fn list(api: Api) -> Answer<Json<view::Jobs>> {
     let Reply::Jobs(jobs) = api.ask(Command::List).await? else {
         return Err(Box::new(Problem::unexpected()));
     };
-    Ok(Json(view::Jobs { jobs: jobs.iter().map(view::JobLine::from).collect() }))
+    let seen = jobs.iter().filter(|job| api.caller.sees(&job.tenant));
+    Ok(Json(view::Jobs { jobs: seen.map(view::JobLine::from).collect() }))
 }
 
 pub(super) async fn status(api: Api, Path(id): Path<String>) -> Answer<Json<view::Job>> {
@@ -153,42 +144,4 @@ fn key(headers: &HeaderMap) -> Answer<String> {
             Err(Box::new(Problem::bad_request(detail)))
         }
     }
-}
-
-async fn text(headers: &HeaderMap, body: Body) -> Answer<String> {
-    let announced = headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());
-    let announced = announced.and_then(|length| length.parse().ok());
-    if announced.is_some_and(|length: u64| length > BODY_BYTES_MAX as u64) {
-        return Err(Box::new(too_large()));
-    }
-    let bytes = tokio::time::timeout(BODY_WITHIN, to_bytes(body, BODY_BYTES_MAX + 1))
-        .await
-        .map_err(|_| too_slow())?
-        .map_err(|error| unreadable(&error))?;
-    if bytes.len() > BODY_BYTES_MAX {
-        return Err(Box::new(too_large()));
-    }
-    String::from_utf8(bytes.into())
-        .map_err(|_| Box::new(Problem::bad_request("the plan is not UTF-8 text")))
-}
-
-fn unreadable(error: &axum::Error) -> Problem {
-    let mut source = std::error::Error::source(error);
-    while let Some(inner) = source {
-        if inner.to_string().contains("length limit") {
-            return too_large();
-        }
-        source = inner.source();
-    }
-    Problem::bad_request(format!("the body cannot be read: {error}"))
-}
-
-fn too_large() -> Problem {
-    let detail = format!("a plan's text has at most {BODY_BYTES_MAX} bytes");
-    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", "The plan is too large", detail)
-}
-
-fn too_slow() -> Problem {
-    let detail = format!("the plan must arrive within {} s", BODY_WITHIN.as_secs());
-    Problem::new(StatusCode::REQUEST_TIMEOUT, "too-slow", "The plan came too slowly", detail)
 }

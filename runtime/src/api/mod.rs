@@ -5,59 +5,67 @@
 //! which are kept apart from the core's. A submission needs an `Idempotency-Key`, so that a client
 //! may repeat it until it hears. What another gate answers is redirected there.
 //!
-//! Does not do: authenticate. Whoever reaches the port may submit load; bind it to an address you
-//! trust.
+//! A request passes `edge` (connections, time, its id), then `access` (who asks, and whether they
+//! may), then its handler. A gate without a [`Guard`] takes everybody's word.
 
+mod access;
+mod admin;
 mod archive;
 mod caller;
+mod edge;
 mod files;
+mod intake;
 mod jobs;
+pub mod machines;
 mod plan;
+mod probes;
 mod problem;
+mod shares;
 pub mod stats;
 mod updates;
 pub mod view;
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::io;
-use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use axum::extract::{Request, State};
-use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
+use axum::handler::Handler;
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodRouter, get, post, put};
-use axum::serve::ListenerExt;
+use axum::routing::{MethodFilter, MethodRouter, on};
 use axum::{Json, Router};
-use hyperscale_core::api::{Command, Reply, Tenant};
-use hyperscale_core::ids::NodeId;
+use hyperscale_core::api::{Admin, AdminReply, Command, Reply};
+use hyperscale_core::directory::{Scope, SecretHash, Tier};
+use hyperscale_core::ids::{ClusterId, NodeId};
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 
 use crate::calls::Gate;
+use crate::door::Caps;
+use crate::monitor::Monitor;
+use crate::trust::{Authority, Identity};
+use access::{Known, Need};
+use caller::Caller;
 pub use caller::TENANT;
-pub use jobs::BODY_BYTES_MAX;
+pub use intake::BODY_BYTES_MAX;
+use intake::Intake;
+pub use probes::serve_probes;
 pub use problem::Problem;
 
+/// The header in which a gate names all gates, between commas, to who has shown a token.
+pub const GATES: &str = "x-hyperscale-gates";
+
+const CAPS: Caps = Caps { all: 2048, of_one: 512, spares_known: false };
 /// How long a call waits for the gate before the client is told that the outcome is unknown.
 const ANSWER_WITHIN: Duration = Duration::from_secs(8);
-/// How long open requests may go on after shutdown.
-const FINISH_WITHIN: Duration = Duration::from_secs(2);
 
 /// Files are copied between gates for so long before a client is told to wait,
 const COPIED_WITHIN: Duration = Duration::from_secs(1);
 /// and it is looked so often whether they are there.
 const COPIED_EVERY: Duration = Duration::from_millis(20);
-
-/// Submissions that are read and checked at a time: what bounds the memory they take before the
-/// gate has judged them.
-const READING_MAX: usize = 64;
-
-/// Files that are taken at a time.
-const UPLOADING_MAX: usize = 16;
 
 const OPENAPI: &str = include_str!("openapi.json");
 
@@ -66,52 +74,72 @@ pub type Others = BTreeMap<NodeId, String>;
 
 type Answer<T> = Result<T, Box<Problem>>;
 
+/// What an API has beside its gate. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct Site {
+    /// Where clients are sent, unless the roster knows.
+    pub others: Arc<RwLock<Others>>,
+    /// With one, everything is HTTPS and needs a token.
+    pub guard: Option<Guard>,
+    /// Without one, by which names it may be called beside addresses and `localhost`.
+    pub hosts: Vec<String>,
+    /// The nodes of its process.
+    pub monitor: Monitor,
+}
+
+/// What secures an API.
+#[derive(Clone, Debug)]
+pub struct Guard {
+    /// The gate's.
+    pub identity: Identity,
+    /// Of a token that is an admin's whatever the ledger says: the first has to come from somewhere.
+    pub root: Option<SecretHash>,
+    /// With it machines can join.
+    pub authority: Option<(ClusterId, Authority)>,
+}
+
 #[derive(Clone, Debug)]
 struct Api {
     gate: Gate,
+    site: Arc<Site>,
     /// Who asks.
-    client: Tenant,
-    /// Submissions that are being read and checked.
-    reading: Arc<Semaphore>,
-    /// Files that are being brought.
-    uploading: Arc<Semaphore>,
-    others: Arc<Others>,
+    caller: Arc<Caller>,
+    known: watch::Receiver<Known>,
+    intake: Arc<Intake>,
     stopping: watch::Receiver<bool>,
 }
 
+/// A method of a path, who may call it, and what serves it.
+type Route = (Method, &'static str, Need, MethodRouter<Api>);
+
 /// Serves the API until `shutdown` completes; then update streams end, and open requests have two
 /// seconds.
-///
-/// # Errors
-/// When the listener fails.
 pub async fn serve(
     listener: TcpListener,
     gate: Gate,
-    others: Others,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> io::Result<()> {
+    site: Site,
+    shutdown: impl Future<Output = ()>,
+) {
     let (stop, stopping) = watch::channel(false);
-    let app = router(Api::new(gate, others, stopping.clone()));
-    let app = app.into_make_service_with_connect_info::<SocketAddr>();
-    let listener = listener.tap_io(|stream| {
-        // Only latency is at stake.
-        let _ = stream.set_nodelay(true);
-    });
-    let closing = is_true(stopping.clone());
-    let late = async {
-        is_true(stopping).await;
-        tokio::time::sleep(FINISH_WITHIN).await;
-    };
-    let asked = async {
-        shutdown.await;
-        stop.send_replace(true);
-        std::future::pending().await
-    };
-    tokio::select! {
-        ended = axum::serve(listener, app).with_graceful_shutdown(closing) => ended,
-        () = late => Ok(()),
-        () = asked => Ok(()),
+    let (learn, known) = watch::channel(Known::default());
+    let api = Api { known, stopping: stopping.clone(), ..Api::new(gate, site) };
+    let mut router = Router::new();
+    for (_, path, need, handler) in routes() {
+        let checked = middleware::from_fn_with_state((api.clone(), need), access::checked);
+        router = router.route(path, handler.route_layer(checked));
     }
+    let router = router.layer(middleware::from_fn_with_state(api.clone(), redirected));
+    let app = edge::framed(router.with_state(api.clone()), api.site.monitor.clone());
+    let identity = api.site.guard.as_ref().map(|guard| guard.identity.clone());
+    let edge = edge::Edge { app, identity, monitor: api.site.monitor.clone(), stopping };
+    let asked = async {
+        tokio::select! {
+            () = shutdown => {}
+            () = access::keep(&api, &learn), if api.site.guard.is_some() => {}
+        }
+        stop.send_replace(true);
+    };
+    tokio::join!(edge.serve(listener, CAPS), asked);
 }
 
 /// Completes when the flag is set, or nobody is left to set it.
@@ -119,57 +147,96 @@ async fn is_true(mut flag: watch::Receiver<bool>) {
     let _ = flag.wait_for(|set| *set).await;
 }
 
-fn router(api: Api) -> Router {
-    let mut router = Router::new();
-    for (path, _, methods) in routes() {
-        router = router.route(path, methods);
-    }
-    router
-        .fallback(no_route)
-        .method_not_allowed_fallback(no_method)
-        .layer(middleware::from_fn_with_state(api.clone(), redirected))
-        .with_state(api)
-}
-
-type Route = (&'static str, &'static [&'static str], MethodRouter<Api>);
-
-/// Path, methods and what serves them. The document in `openapi.json` lists the same.
+/// The document in `openapi.json` lists the same.
 fn routes() -> Vec<Route> {
+    use Method as M;
+    let [viewer, operator, admin] = [Scope::Viewer, Scope::Operator, Scope::Admin].map(Need::Token);
     vec![
-        ("/v1/jobs", &["get", "post"], get(jobs::list).post(jobs::submit)),
-        ("/v1/jobs/{id}", &["get"], get(jobs::status)),
-        ("/v1/jobs/{id}/cancel", &["post"], post(jobs::cancel)),
-        ("/v1/jobs/{id}/workflows/{workflow}/cancel", &["post"], post(jobs::cancel_workflow)),
-        ("/v1/jobs/{id}/workflows/{workflow}/scale", &["post"], post(jobs::scale)),
-        ("/v1/jobs/{id}/result", &["get"], get(jobs::result)),
-        ("/v1/jobs/{id}/report", &["get"], get(jobs::report)),
-        ("/v1/jobs/{id}/stats", &["get"], get(stats::stats)),
-        ("/v1/jobs/{id}/explain", &["get"], get(jobs::explain)),
-        ("/v1/jobs/{id}/updates", &["get"], get(updates::follow)),
-        ("/v1/files/{sha256}", &["put"], put(files::put)),
-        ("/v1/cluster", &["get"], get(cluster)),
-        ("/v1/drain", &["post"], post(drain)),
-        ("/openapi.json", &["get"], get(openapi)),
-        ("/healthz", &["get"], get(health)),
+        route(M::GET, "/v1/jobs", viewer, jobs::list),
+        route(M::POST, "/v1/jobs", operator, jobs::submit),
+        route(M::GET, "/v1/jobs/{id}", viewer, jobs::status),
+        route(M::POST, "/v1/jobs/{id}/cancel", operator, jobs::cancel),
+        route(
+            M::POST,
+            "/v1/jobs/{id}/workflows/{workflow}/cancel",
+            operator,
+            jobs::cancel_workflow,
+        ),
+        route(M::POST, "/v1/jobs/{id}/workflows/{workflow}/scale", operator, jobs::scale),
+        route(M::GET, "/v1/jobs/{id}/result", viewer, jobs::result),
+        route(M::GET, "/v1/jobs/{id}/report", viewer, jobs::report),
+        route(M::GET, "/v1/jobs/{id}/stats", viewer, stats::stats),
+        route(M::GET, "/v1/jobs/{id}/explain", viewer, jobs::explain),
+        route(M::GET, "/v1/jobs/{id}/updates", viewer, updates::follow),
+        route(M::PUT, "/v1/files/{sha256}", operator, files::put),
+        route(M::GET, "/v1/cluster", Need::Glance, cluster),
+        route(M::POST, "/v1/drain", admin, drain),
+        route(M::GET, "/v1/machines", Need::Glance, admin::machines),
+        route(M::POST, "/v1/machines", Need::Token(Scope::JoinWorker), machines::join),
+        route(M::PUT, "/v1/machines/{name}/service", admin, admin::serve),
+        route(M::POST, "/v1/agents/{number}/check-in", Need::CheckIn, machines::check_in),
+        route(M::POST, "/v1/agents/{number}/credentials", Need::Machine, machines::credentials),
+        route(M::GET, "/v1/tokens", admin, admin::tokens),
+        route(M::POST, "/v1/tokens", admin, admin::grant),
+        route(M::DELETE, "/v1/tokens/{name}", admin, admin::revoke),
+        route(M::GET, "/v1/policy", viewer, admin::policies),
+        route(M::PUT, "/v1/policy", admin, admin::restrict),
+        route(M::GET, "/v1/backup", admin, admin::backup),
+        route(M::GET, "/metrics", Need::Glance, async |api: Api| {
+            probes::metrics(&api.site.monitor)
+        }),
+        route(M::GET, "/readyz", Need::Nothing, async |api: Api| probes::ready(&api.site.monitor)),
+        route(M::GET, "/healthz", Need::Nothing, async |api: Api| probes::alive(&api.site.monitor)),
+        route(M::GET, "/openapi.json", Need::Nothing, openapi),
     ]
 }
 
+fn route<T: 'static>(
+    method: Method,
+    path: &'static str,
+    need: Need,
+    handler: impl Handler<T, Api>,
+) -> Route {
+    let filter = MethodFilter::try_from(method.clone()).unwrap_or(MethodFilter::GET);
+    (method, path, need, on(filter, handler))
+}
+
+impl Site {
+    /// That of a gate which knows these others, and lets everybody in.
+    pub fn among(others: Others) -> Self {
+        Self { others: Arc::new(RwLock::new(others)), ..Self::default() }
+    }
+}
+
 impl Api {
-    fn new(gate: Gate, others: Others, stopping: watch::Receiver<bool>) -> Self {
-        Self {
-            gate,
-            client: Tenant::default(),
-            reading: Arc::new(Semaphore::new(READING_MAX)),
-            uploading: Arc::new(Semaphore::new(UPLOADING_MAX)),
-            others: Arc::new(others),
-            stopping,
+    /// One that is not served.
+    fn new(gate: Gate, site: Site) -> Self {
+        let (known, stopping) = (watch::channel(Known::default()).1, watch::channel(false).1);
+        let (site, caller, intake) = (Arc::new(site), Arc::default(), Arc::default());
+        Self { gate, site, caller, known, intake, stopping }
+    }
+
+    /// The URL of every gate's API that is known.
+    fn gates(&self) -> BTreeMap<NodeId, String> {
+        let scheme = if self.site.guard.is_some() { "https" } else { "http" };
+        let directory = self.known.borrow().directory.clone();
+        let seats = directory.roster.seats(Tier::Gates, "");
+        let others = self.site.others.read().unwrap_or_else(PoisonError::into_inner).clone();
+        let all = seats.map(|(seat, machine)| (seat.node, machine.address.of(None))).chain(others);
+        all.map(|(node, place)| (node, format!("{scheme}://{place}"))).collect()
+    }
+
+    async fn ask_admin(&self, asked: Admin) -> Answer<AdminReply> {
+        match self.ask(Command::Admin(asked)).await? {
+            Reply::Admin(AdminReply::Objected(objection)) => Err(Box::new(objection.into())),
+            Reply::Admin(reply) => Ok(reply),
+            _ => Err(Box::new(Problem::unexpected())),
         }
     }
 
     async fn ask(&self, command: Command) -> Answer<Reply> {
-        match tokio::time::timeout(ANSWER_WITHIN, self.gate.ask_as(self.client.clone(), command))
-            .await
-        {
+        let asked = self.gate.ask_as(self.caller.tenant.clone(), command);
+        match tokio::time::timeout(ANSWER_WITHIN, asked).await {
             Ok(Ok(Reply::Refused(refusal))) => Err(Box::new(refusal.into())),
             Ok(Ok(reply)) => Ok(reply),
             Ok(Err(error)) => Err(Box::new(error.into())),
@@ -189,17 +256,13 @@ impl Api {
             tokio::time::sleep(COPIED_EVERY).await;
         }
     }
-
-    async fn cluster(&self) -> Answer<view::Cluster> {
-        match self.ask(Command::Cluster).await? {
-            Reply::Cluster(cluster) => Ok(view::Cluster::from(&*cluster)),
-            _ => Err(Box::new(Problem::unexpected())),
-        }
-    }
 }
 
 async fn cluster(api: Api) -> Answer<Json<view::Cluster>> {
-    api.cluster().await.map(Json)
+    match api.ask(Command::Cluster).await? {
+        Reply::Cluster(cluster) => Ok(Json(view::Cluster::from(&*cluster))),
+        _ => Err(Box::new(Problem::unexpected())),
+    }
 }
 
 /// Asks this gate to leave, as SIGTERM does; its process ends when it may.
@@ -215,8 +278,7 @@ async fn redirected(State(api): State<Api>, request: Request, next: Next) -> Res
     let Some(problem::Elsewhere(gate)) = response.extensions().get().copied() else {
         return response;
     };
-    let location = api.others.get(&gate).zip(target);
-    let location = location.map(|(place, target)| format!("http://{place}{target}"));
+    let location = api.gates().remove(&gate).zip(target).map(|(url, target)| url + &target);
     let Some(Ok(location)) = location.map(HeaderValue::try_from) else { return response };
     let mut response = Problem::moved(gate).into_response();
     response.headers_mut().insert(header::LOCATION, location);
@@ -225,25 +287,6 @@ async fn redirected(State(api): State<Api>, request: Request, next: Next) -> Res
 
 async fn openapi() -> impl IntoResponse {
     ([(header::CONTENT_TYPE, "application/json")], OPENAPI)
-}
-
-/// 200 while the gate answers and can commit.
-async fn health(api: Api) -> Answer<Json<serde_json::Value>> {
-    if api.cluster().await?.ready {
-        return Ok(Json(serde_json::json!({ "ready": true })));
-    }
-    Err(Box::new(hyperscale_core::api::Refusal::NotReady.into()))
-}
-
-async fn no_route(uri: Uri) -> Problem {
-    let detail = format!("nothing at {}; GET /openapi.json lists what there is", uri.path());
-    Problem::new(StatusCode::NOT_FOUND, "no-such-path", "No such path", detail)
-}
-
-async fn no_method(method: Method, uri: Uri) -> Problem {
-    let detail = format!("{} does not take {method}", uri.path());
-    let status = StatusCode::METHOD_NOT_ALLOWED;
-    Problem::new(status, "method-not-allowed", "Method not allowed", detail)
 }
 
 impl IntoResponse for Box<Problem> {

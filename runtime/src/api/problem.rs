@@ -6,6 +6,7 @@ use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hyperscale_core::api::Refusal;
+use hyperscale_core::directory::Objection;
 use hyperscale_core::ids::{FileHash, JobId, NodeId};
 use hyperscale_core::limits::ARCHIVES_MAX;
 use hyperscale_core::report::JobStatus;
@@ -16,6 +17,8 @@ use crate::calls::CallError;
 
 /// Seconds a client is asked to wait before it tries again.
 const RETRY_SECS: u64 = 1;
+
+const NOT_CHANGED: &str = "Nothing was changed";
 
 /// Why a request was not done. The gate's state is unchanged unless `detail` says otherwise.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -85,6 +88,11 @@ impl Problem {
     /// The request itself is wrong.
     pub(super) fn bad_request(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", "The request is malformed", detail)
+    }
+
+    /// It is known who asks, and they may not.
+    pub(super) fn forbidden(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::FORBIDDEN, "forbidden", "Not allowed", detail)
     }
 
     fn denied(why: String) -> Self {
@@ -186,7 +194,7 @@ impl Problem {
         Self::unavailable(COMING, "The job's archive is on its way", detail).about(job)
     }
 
-    fn conflict(kind: &str, title: &str, detail: impl Into<String>) -> Self {
+    pub(super) fn conflict(kind: &str, title: &str, detail: impl Into<String>) -> Self {
         Self::new(StatusCode::CONFLICT, kind, title, detail)
     }
 }
@@ -235,7 +243,8 @@ impl From<Refusal> for Problem {
             }
             Refusal::PlanInvalid(detail) => Self::plan_invalid(detail),
             Refusal::NotReady => {
-                let detail = "the gate cannot commit yet, retry with the same key";
+                let detail =
+                    "it is starting, or reaches no majority of the gates; nothing was done";
                 Self::unavailable("not-ready", "The gate is not ready", detail)
             }
             Refusal::Draining => {
@@ -278,6 +287,15 @@ impl Problem {
     pub(super) fn plan_invalid(detail: impl Into<String>) -> Self {
         let title = "The plan is not valid";
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, "plan-invalid", title, detail)
+    }
+}
+
+impl From<Objection> for Problem {
+    fn from(objection: Objection) -> Self {
+        match objection {
+            Objection::Unknown => Self::absent("no-such-name", NOT_CHANGED, objection.to_string()),
+            _ => Self::conflict("objected", NOT_CHANGED, objection.to_string()),
+        }
     }
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::archive::Told;
 use super::jobs::job_id;
 use super::view::job_status;
-use super::{Answer, Api, Others, Problem};
+use super::{Answer, Api, Problem, Site};
 use crate::calls::Gate;
 use crate::summary::rate_of;
 
@@ -159,8 +159,7 @@ pub(super) async fn stats(
 
 /// What a job of a gate in this process measured, in windows so wide; `None` if it is lost.
 pub async fn of(gate: Gate, job: &str, width: u32) -> Option<JobStats> {
-    let (_never, stopping) = tokio::sync::watch::channel(false);
-    Api::new(gate, Others::new(), stopping).stats(job_id(job).ok()?, width).await.ok()
+    Api::new(gate, Site::default()).stats(job_id(job).ok()?, width).await.ok()
 }
 
 impl Api {

@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use hyperscale_core::api::{self as core_api, JobView, Refusal, Update};
+use hyperscale_core::api::{self as core_api, JobView, Refusal, Tenant, Update};
 use hyperscale_core::ids::{JobId, WorkflowIx};
 use hyperscale_core::input::Input;
 use hyperscale_core::plan::Draws;
@@ -22,7 +22,7 @@ struct Served {
     address: std::net::SocketAddr,
     gate: Gate,
     stop: oneshot::Sender<()>,
-    server: JoinHandle<io::Result<()>>,
+    server: JoinHandle<()>,
 }
 
 /// A gate that answers every command with `answer`, behind the API.
@@ -33,7 +33,7 @@ async fn served(answer: impl Fn(&Gate, Command) -> Reply + Send + 'static) -> Se
     let address = listener.local_addr().expect("an address");
     let (stop, stopped) = oneshot::channel::<()>();
     let others = Others::from([(OTHER, "other:7400".to_owned())]);
-    let server = tokio::spawn(serve(listener, gate.clone(), others, async {
+    let server = tokio::spawn(serve(listener, gate.clone(), Site::among(others), async {
         let _ = stopped.await;
     }));
     let answering = gate.clone();
@@ -274,46 +274,70 @@ async fn what_is_not_there_is_a_problem_too() {
 }
 
 #[tokio::test]
-async fn more_clients_at_once_than_are_read_are_all_answered() {
-    let served = served(|_, command| match command {
-        Command::Cancel(job) => Reply::Refused(Refusal::NoSuchJob(job)),
-        _ => Reply::Submitted { job: JobId::new(17), existing: false },
-    })
-    .await;
-    let length = PLAN.len();
-    let head = format!("POST /v1/jobs HTTP/1.0\r\nContent-Length: {length}\r\n");
+async fn submissions_that_are_not_finished_keep_nobody_out() {
+    let served = served(|_, _| Reply::Submitted { job: JobId::new(17), existing: false }).await;
+    let head = format!("POST /v1/jobs HTTP/1.0\r\nContent-Length: {}\r\n", PLAN.len());
     let mut streams = Vec::new();
-    for n in 0..READING_MAX {
+    for n in 0..100 {
         streams.push(served.open(&format!("{head}Idempotency-Key: k{n}\r\n\r\n")).await);
     }
-    // Until the server has begun to read all of them, further ones are taken.
-    let refused = loop {
-        let got = served.send("POST /v1/jobs", "Idempotency-Key: more\r\n", PLAN).await;
-        if got.status != 201 {
-            break got;
-        }
-    };
-    assert_eq!(refused.status, 429);
-    for _ in 0..4 * READING_MAX {
-        let got = served.send("POST /v1/jobs", "Idempotency-Key: more\r\n", PLAN).await;
-        assert_eq!(got.status, 429);
-        assert!(got.head.contains("retry-after: "), "{}", got.head);
-    }
-    assert_eq!(served.send("POST /v1/jobs/j9/cancel", "", "").await.status, 404, "control");
-    for mut stream in streams {
-        stream.write_all(PLAN.as_bytes()).await.expect("written");
+    assert_eq!(served.send("POST /v1/jobs", "Idempotency-Key: more\r\n", PLAN).await.status, 201);
+    for (n, mut stream) in streams.into_iter().enumerate() {
+        // The last never goes on.
+        let (rest, status) = if n < 99 { (PLAN, " 201 ") } else { ("", " 408 ") };
+        stream.write_all(rest.as_bytes()).await.expect("written");
         let mut text = String::new();
         stream.read_to_string(&mut text).await.expect("read");
-        assert!(text.contains(" 201 "), "{text}");
+        assert!(text.contains(status), "{text}");
     }
 }
 
 #[tokio::test]
-async fn health_follows_readiness() {
-    for (ready, status) in [(true, 200), (false, 503)] {
-        let view = core_api::ClusterView { ready, ..core_api::ClusterView::default() };
-        let served = served(move |_, _| Reply::Cluster(Box::new(view.clone()))).await;
-        assert_eq!(served.send("GET /healthz", "", "").await.status, status);
+async fn a_process_that_is_not_ready_says_why_and_is_healthy() {
+    let monitor = Monitor::default();
+    monitor.on_obstacle(Some("no gate answers".to_owned()));
+    assert_eq!(probes::alive(&monitor).status(), 200);
+    let body = axum::body::to_bytes(probes::ready(&monitor).into_body(), 1024).await.unwrap();
+    let problem: Problem = serde_json::from_slice(&body).unwrap();
+    assert_eq!((problem.status, problem.detail.as_str()), (503, "no gate answers"));
+}
+
+#[tokio::test]
+async fn pages_of_other_sites_are_refused_and_every_error_is_a_problem_with_an_id() {
+    let served = served(|_, command| panic!("{command:?}")).await;
+    for foreign in
+        ["Host: evil.example", "Host: localhost\r\nOrigin: http://evil.example", "Origin: null"]
+    {
+        let got = served.send("POST /v1/drain", &format!("{foreign}\r\n"), "").await;
+        assert_eq!(got.status, 403, "{foreign}");
+    }
+    let own = "Host: [::1]:7400\r\nOrigin: http://[::1]:7400\r\nX-Request-Id: mine-1\r\n";
+    let got = served.send("POST /v1/jobs/j1/workflows/a/scale?vus=many", own, "").await;
+    assert_eq!(got.json()["type"], "urn:hyperscale:problem:bad-request");
+    assert!(got.head.contains("x-request-id: mine-1"), "{}", got.head);
+}
+
+#[tokio::test]
+async fn watchers_are_bounded_and_so_is_the_history_that_each_gets() {
+    let served = served(|_, command| match command {
+        Command::Watch { after: 0, .. } => {
+            let mut updates: Vec<_> = (1..=10).map(|seq| update(seq, JobStatus::Running)).collect();
+            updates.iter_mut().for_each(|one| one.view.reason = "x".repeat(400_000));
+            updates[9].view.status = JobStatus::Completed;
+            Reply::Watching { updates, truncated: false }
+        }
+        Command::Watch { .. } => Reply::Watching { updates: Vec::new(), truncated: false },
+        _ => Reply::Status(Box::new(view(JobStatus::Running))),
+    })
+    .await;
+    let told = events(&served.send("GET /v1/jobs/j17/updates", "", "").await.body);
+    assert_eq!((told.len(), told[0].0.as_str()), (4, "truncated"));
+    let (mut watchers, mut status) = (Vec::new(), [0; 12]);
+    while !status.ends_with(b"429") {
+        assert!(watchers.len() <= 64);
+        let mut stream = served.open("GET /v1/jobs/j17/updates?after=1 HTTP/1.0\r\n\r\n").await;
+        stream.read_exact(&mut status).await.expect("read");
+        watchers.push(stream);
     }
 }
 
@@ -365,17 +389,22 @@ async fn the_document_lists_exactly_the_routes() {
             documented.insert((path.clone(), method.clone()));
         }
     }
-    let mut routed = BTreeSet::new();
-    for (path, methods, _) in routes() {
-        routed.extend(methods.iter().map(|method| (path.to_owned(), (*method).to_owned())));
-    }
-    assert_eq!(documented, routed);
-    for (path, method) in routed {
-        let probe = if method == "post" { "PUT" } else { "DELETE" };
-        let got = served.send(&format!("{probe} {}", path.replace("{id}", "1")), "", "").await;
-        assert_eq!(got.status, 405, "{path} is routed");
+    let all = routes().into_iter();
+    let routed = all.map(|(method, path, ..)| (path.to_owned(), method.as_str().to_lowercase()));
+    assert_eq!(documented, routed.collect());
+    for (method, path, need, _) in routes() {
+        let got = served.send(&format!("PATCH {}", path.replace(['{', '}'], "")), "", "").await;
+        assert_eq!((got.status, &got.json()["status"]), (405, &json!(405)), "{path} is routed");
         let allow = got.head.lines().find(|line| line.starts_with("allow:")).unwrap_or_default();
-        assert!(allow.contains(&method.to_uppercase().to_lowercase()), "{path}: {allow}");
+        let method = method.as_str().to_lowercase();
+        assert!(allow.contains(&method), "{path}: {allow}");
+        let role = match need {
+            Need::Nothing => "none",
+            Need::Token(scope) => scope.name(),
+            Need::Glance => "viewer",
+            Need::Machine | Need::CheckIn => "machine",
+        };
+        assert_eq!(document["paths"][path][method]["x-role"], role, "{path}");
     }
 }
 
@@ -487,7 +516,7 @@ async fn shutdown_ends_open_streams() {
     }
     served.stop.send(()).expect("the server waits for it");
     stream.read_to_string(&mut text).await.expect("the stream ends");
-    served.server.await.expect("joined").expect("no error");
+    served.server.await.expect("joined");
     drop(served.gate);
     assert!(text.contains("running"), "{text}");
 }
@@ -509,7 +538,7 @@ async fn the_gate_hears_who_asks() {
     let gate = Gate::new(inbox);
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
-    let server = serve(listener, gate.clone(), Others::new(), std::future::pending());
+    let server = serve(listener, gate.clone(), Site::default(), std::future::pending());
     tokio::spawn(server);
     for (header, expected) in [("", "127.0.0.1"), ("X-Hyperscale-Tenant: team-a\r\n", "team-a")] {
         let mut stream = TcpStream::connect(address).await.expect("connected");

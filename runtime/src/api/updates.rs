@@ -23,6 +23,7 @@ use tokio::sync::broadcast::{self, error::RecvError};
 use tokio::time::Instant;
 
 use super::jobs::job_id;
+use super::shares::Share;
 use super::{Answer, Api, Problem, is_true, view};
 use crate::calls::Published;
 
@@ -30,6 +31,9 @@ use crate::calls::Published;
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// Without news for so long the gate is asked whether it is still the one that has them.
 const ASK_AFTER: Duration = Duration::from_secs(2);
+
+/// What waits for one watcher, and one update more. Totals are cumulative: the newest say it all.
+const HISTORY_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Deserialize)]
 pub(super) struct From {
@@ -45,10 +49,14 @@ pub(super) async fn follow(
     let job = job_id(&id)?;
     let header = headers.get("last-event-id").map(|value| value.to_str().unwrap_or("?"));
     let after = after(header.or(from.after.as_deref()))?;
+    let intake = api.intake.clone();
+    let _place = intake.watchers.take(&api.caller.name, 1).ok_or_else(Problem::too_busy)?;
     let live = api.gate.updates();
     let (ready, news) = (VecDeque::new(), Instant::now());
-    let mut feed = Feed { api, job, last: after, ready, live, ended: false, news };
+    let mut feed = Feed { api, job, last: after, ready, live, ended: false, news, _place };
+    let turn = intake.catching_up.acquire().await;
     feed.refill().await?;
+    drop(turn);
     if feed.ready.is_empty()
         && let Some(view) = feed.terminal_view().await?
     {
@@ -84,11 +92,15 @@ struct Feed {
     ended: bool,
     /// When the gate last had something to say about the job.
     news: Instant,
+    _place: Share,
 }
 
 impl Feed {
     async fn next(&mut self) -> Option<Event> {
         loop {
+            if !self.api.is_welcome() {
+                return None;
+            }
             if let Some(event) = self.ready.pop_front() {
                 return Some(event);
             }
@@ -119,10 +131,17 @@ impl Feed {
         let Reply::Watching { updates, truncated } = self.api.ask(command).await? else {
             return Err(Box::new(Problem::unexpected()));
         };
-        if truncated {
+        let mut room = HISTORY_BYTES_MAX;
+        let fits = |update: &&Update| {
+            let had_room = room > 0;
+            room = room.saturating_sub(text(&update.view).len());
+            had_room
+        };
+        let skipped = updates.len() - updates.iter().rev().take_while(fits).count();
+        if truncated || skipped > 0 {
             self.ready.push_back(Event::default().event("truncated").data("{}"));
         }
-        for update in &updates {
+        for update in &updates[skipped..] {
             self.push(update);
         }
         Ok(())
@@ -150,6 +169,9 @@ impl Feed {
 }
 
 fn event(view: &JobView) -> Event {
-    let text = serde_json::to_string(&view::Job::from(view)).unwrap_or_else(|_| "{}".to_owned());
-    Event::default().event("update").data(text)
+    Event::default().event("update").data(text(view))
+}
+
+fn text(view: &JobView) -> String {
+    serde_json::to_string(&view::Job::from(view)).unwrap_or_else(|_| "{}".to_owned())
 }

@@ -1,8 +1,10 @@
 //! What the API shows of jobs and of the cluster, as JSON. Kept apart from the core's types, which
 //! may change.
 
+mod access;
 mod capacity;
 mod flow;
+mod machines;
 mod step;
 mod times;
 
@@ -16,8 +18,10 @@ use serde::{Deserialize, Serialize};
 
 use super::stats::Window;
 use crate::summary::{Metric, Threshold, workflow_metrics};
+pub use access::{NewToken, Policies, Token, Tokens};
 pub use capacity::{Datacenter, Room};
 pub use flow::{Flow, FlowClass};
+pub use machines::{Machine, MachineNode, Machines, Wanted};
 pub use step::Step;
 pub use times::Times;
 
@@ -69,6 +73,9 @@ pub struct JobLine {
     pub id: String,
     /// The plan's name.
     pub name: String,
+    /// Who submitted it.
+    #[serde(default)]
+    pub tenant: String,
     /// See [`job_status`].
     pub status: String,
     /// Load is missing from its result, or it is not known whether a threshold held.
@@ -271,6 +278,7 @@ impl From<&api::JobSummary> for JobLine {
         Self {
             id: line.job.to_string(),
             name: line.name.clone(),
+            tenant: line.tenant.to_string(),
             status,
             degraded,
             thresholds_failed,

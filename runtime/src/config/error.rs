@@ -74,6 +74,16 @@ impl fmt::Display for Place {
     }
 }
 
+/// The line on which a setting stands, if it is said at all.
+pub(super) fn line(name: &str, text: &str) -> Option<usize> {
+    let table = DeTable::parse(text).ok()?;
+    let (table, name) = match name.split_once('.') {
+        Some((outer, name)) => (entry(table.get_ref(), outer)?.1.as_table()?, name),
+        None => (table.get_ref(), name),
+    };
+    entry(table, name).map(|(at, _)| position(text, at).0)
+}
+
 /// A setting by the name a check gives it; times have their unit in the file only.
 fn entry<'t, 'i>(table: &'t DeTable<'i>, name: &str) -> Option<(usize, &'t DeValue<'i>)> {
     let is_meant = |key: &Spanned<_>| {

@@ -5,17 +5,22 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hyperscale_core::config::{AdmissionConfig, ConfigError, DatacenterConfig, GateConfig};
+use hyperscale_core::config::{
+    AdmissionConfig, ConfigError, DatacenterConfig, GateConfig, Topology,
+};
 use hyperscale_core::ids::NodeId;
-use serde::Deserialize;
+use hyperscale_core::plan::{TargetRule, split_port};
+use serde::{Deserialize, Serialize};
 
-use super::NodeFile;
 use super::judgement::{HealthFile, MembershipFile};
+use super::security::{self, TlsFile};
 use super::shared::{self, ConsensusFile, PeerFile};
+use super::{Common, NodeFile};
 use crate::transport::Dial;
+use crate::trust::RoleName;
 
 /// A gate's file.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GateFile {
     /// The cluster's number; the same in every node's file.
@@ -26,6 +31,9 @@ pub struct GateFile {
     pub state_dir: PathBuf,
     /// Where the HTTP API listens.
     pub api: SocketAddr,
+    /// Names by which clients call it, beside addresses and `localhost`.
+    #[serde(default)]
+    pub api_hosts: Vec<String>,
     /// Where other gates connect; needed if there are any.
     pub listen: Option<SocketAddr>,
     /// Every gate of the cluster; this one may be among them.
@@ -57,6 +65,13 @@ pub struct GateFile {
     /// How long a gate that was asked to leave may take.
     #[serde(default = "shared::drain_timeout_ms")]
     pub drain_timeout_ms: u64,
+    /// Mutual TLS with its peers, and HTTPS with tokens for clients.
+    pub tls: Option<TlsFile>,
+    /// Plain text is wanted, though not everything is on loopback.
+    #[serde(default)]
+    pub insecure: bool,
+    /// Where `/healthz`, `/readyz` and `/metrics` are served, to everybody.
+    pub monitor: Option<SocketAddr>,
     /// Record every input into this file.
     pub record: Option<PathBuf>,
     /// The environment; nodes of another do not talk to it.
@@ -76,7 +91,7 @@ pub struct GateFile {
 }
 
 /// What a gate takes from clients.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct AdmissionFile {
     /// Jobs that run at a time; further ones wait for their turn.
@@ -127,7 +142,7 @@ impl AdmissionFile {
 }
 
 /// A gate in a gate's file.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GatePeerFile {
     /// Its number.
@@ -140,7 +155,7 @@ pub struct GatePeerFile {
 }
 
 /// A datacenter in a gate's file.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DatacenterFile {
     /// Its name.
@@ -171,8 +186,16 @@ impl NodeFile for GateFile {
                 range: "100 ms to 300 s",
             });
         }
+        let (listens, dials) = (self.listen.into_iter().chain([self.api]), self.dials());
+        security::check(
+            self.tls.as_ref(),
+            self.insecure,
+            listens,
+            [dials, self.managers()].concat(),
+        )?;
         let datacenters = self.datacenters.iter().map(DatacenterFile::checked);
         Ok(GateConfig {
+            denied: TargetRule::built_in().chain(self.own_ports()).collect(),
             result_grace: Duration::from_millis(self.result_grace_ms),
             accept_within: Duration::from_millis(self.accept_within_ms),
             start_in: Duration::from_millis(self.start_in_ms),
@@ -185,6 +208,25 @@ impl NodeFile for GateFile {
             ..GateConfig::new(NodeId::new(self.node), datacenters.collect::<Result<_, _>>()?)
         })
     }
+
+    fn common(&self) -> Result<Common, ConfigError> {
+        let config = self.checked()?;
+        Ok(Common {
+            subject: shared::subject(self.cluster, RoleName::Gate, self.node),
+            environment: self.environment.clone(),
+            listen: self.listen,
+            monitor: self.monitor,
+            hosts: self.hosts(),
+            tls: self.tls.clone(),
+            topology: Topology::of(&config.consensus, config.datacenters),
+            members: self.dials(),
+            others: self.managers(),
+            drain_timeout: Duration::from_millis(self.drain_timeout_ms),
+            record: self.record.clone(),
+            event_log: self.event_log.clone(),
+            settings: super::settings(self),
+        })
+    }
 }
 
 impl GateFile {
@@ -192,6 +234,30 @@ impl GateFile {
     pub fn dials(&self) -> Vec<Dial> {
         let others = self.peers.iter().filter(|peer| peer.node != self.node);
         others.map(|peer| Dial { node: NodeId::new(peer.node), addr: peer.addr.clone() }).collect()
+    }
+
+    /// The managers of all datacenters.
+    fn managers(&self) -> Vec<Dial> {
+        self.datacenters.iter().flat_map(|of| &of.managers).map(PeerFile::dial).collect()
+    }
+
+    fn hosts(&self) -> Vec<String> {
+        let own = self.peers.iter().filter(|peer| peer.node == self.node);
+        let own = own.filter_map(|peer| Some(split_port(peer.api.as_ref()?).0.to_owned()));
+        let bound = Some(self.api.ip()).filter(|ip| !ip.is_unspecified()).map(|ip| ip.to_string());
+        own.chain(bound).chain(self.api_hosts.clone()).chain(["localhost".to_owned()]).collect()
+    }
+
+    /// The APIs of the gates, where a plan could drain one.
+    fn own_ports(&self) -> Vec<TargetRule> {
+        let all =
+            self.peers.iter().filter_map(|peer| peer.api.clone()).chain([self.api.to_string()]);
+        let rules = all.filter_map(|api| {
+            let (host, port) = split_port(&api);
+            let port = port?.parse().ok()?;
+            Some(TargetRule::of_machine(host, (port, port)).collect::<Vec<_>>())
+        });
+        rules.flatten().collect()
     }
 
     /// The other gates' APIs, where they are configured.

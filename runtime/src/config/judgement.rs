@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use hyperscale_core::config::{ConfigError, MembershipConfig};
 use hyperscale_core::health::HealthConfig;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// Probes and suspicions among members; the same for all of them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct MembershipFile {
     /// One member is probed every so often.
@@ -30,7 +30,7 @@ pub struct MembershipFile {
 }
 
 /// How a gate judges datacenters.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct HealthFile {
     /// Every manager is probed so often.

@@ -4,17 +4,19 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hyperscale_core::config::{ConfigError, ManagerConfig};
+use hyperscale_core::config::{ConfigError, ManagerConfig, Topology};
 use hyperscale_core::ids::NodeId;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-use super::NodeFile;
 use super::judgement::MembershipFile;
+use super::security::{self, TlsFile};
 use super::shared::{self, ConsensusFile, LeaseFile, PeerFile};
+use super::{Common, NodeFile};
 use crate::transport::Dial;
+use crate::trust::RoleName;
 
 /// A manager's file.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ManagerFile {
     /// The cluster's number.
@@ -66,6 +68,13 @@ pub struct ManagerFile {
     /// How long a manager that was asked to leave may take.
     #[serde(default = "shared::drain_timeout_ms")]
     pub drain_timeout_ms: u64,
+    /// Mutual TLS with its peers.
+    pub tls: Option<TlsFile>,
+    /// Plain text is wanted, though not everything is on loopback.
+    #[serde(default)]
+    pub insecure: bool,
+    /// Where `/healthz`, `/readyz` and `/metrics` are served, to everybody.
+    pub monitor: Option<SocketAddr>,
     /// Record every input into this file.
     pub record: Option<PathBuf>,
     /// The environment; nodes of another do not talk to it.
@@ -87,6 +96,7 @@ impl NodeFile for ManagerFile {
         at_least("stuck_after", self.stuck_after_ms, 1_000, "at least 1000 ms")?;
         at_least("gate_silence", self.gate_silence_ms, 1_000, "at least 1000 ms")?;
         at_least("reports_per_second", u64::from(self.reports_per_second), 1, "at least 1")?;
+        security::check(self.tls.as_ref(), self.insecure, [self.listen], self.dials())?;
         Ok(ManagerConfig {
             lease: self.lease.checked()?,
             consensus: self.consensus.checked(self.node, peers, &self.retired)?,
@@ -99,6 +109,25 @@ impl NodeFile for ManagerFile {
             membership: self.membership.checked()?,
             checkpoint_entries: self.checkpoint_entries.max(1),
             ..ManagerConfig::new(NodeId::new(self.node), self.datacenter.clone())
+        })
+    }
+
+    fn common(&self) -> Result<Common, ConfigError> {
+        let config = self.checked()?;
+        Ok(Common {
+            subject: shared::subject(self.cluster, RoleName::Manager, self.node),
+            environment: self.environment.clone(),
+            listen: Some(self.listen),
+            monitor: self.monitor,
+            hosts: Vec::new(),
+            tls: self.tls.clone(),
+            topology: Topology::of(&config.consensus, Vec::new()),
+            members: self.dials(),
+            others: Vec::new(),
+            drain_timeout: Duration::from_millis(self.drain_timeout_ms),
+            record: self.record.clone(),
+            event_log: self.event_log.clone(),
+            settings: super::settings(self),
         })
     }
 }

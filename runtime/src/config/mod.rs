@@ -5,6 +5,7 @@ mod error;
 mod gate;
 mod judgement;
 mod manager;
+mod security;
 mod shared;
 mod worker;
 
@@ -12,18 +13,26 @@ pub use error::{FileError, Place};
 pub use gate::{DatacenterFile, GateFile, GatePeerFile};
 pub use judgement::{HealthFile, MembershipFile};
 pub use manager::ManagerFile;
+pub use security::{TlsFile, token};
 pub use shared::{ConsensusFile, LeaseFile, PeerFile};
 pub use worker::{CoresFile, WorkerFile};
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use hyperscale_core::config::ConfigError;
+use hyperscale_core::config::{ConfigError, Topology};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use crate::host::Host;
+use crate::transport::Dial;
+use crate::trust::Subject;
 
 /// A node's file.
-pub trait NodeFile: DeserializeOwned {
+pub trait NodeFile: Serialize + DeserializeOwned {
     /// What its role is configured with.
     type Config;
 
@@ -32,6 +41,43 @@ pub trait NodeFile: DeserializeOwned {
     /// # Errors
     /// The first value out of range.
     fn checked(&self) -> Result<Self::Config, ConfigError>;
+
+    /// What the file of every role says.
+    ///
+    /// # Errors
+    /// The same.
+    fn common(&self) -> Result<Common, ConfigError>;
+}
+
+/// What the file of every role says.
+#[derive(Clone, Debug)]
+pub struct Common {
+    /// Who the node is.
+    pub subject: Subject,
+    /// Its environment.
+    pub environment: String,
+    /// Where peers connect.
+    pub listen: Option<SocketAddr>,
+    /// Where probes do.
+    pub monitor: Option<SocketAddr>,
+    /// Names and addresses by which clients call it.
+    pub hosts: Vec<String>,
+    /// What secures it.
+    pub tls: Option<TlsFile>,
+    /// Whom it talks to.
+    pub topology: Topology,
+    /// Where the members of its table are.
+    pub members: Vec<Dial>,
+    /// Where others are that it dials.
+    pub others: Vec<Dial>,
+    /// How long it may take to leave.
+    pub drain_timeout: Duration,
+    /// Where its inputs are recorded.
+    pub record: Option<PathBuf>,
+    /// Where its events are.
+    pub event_log: Option<PathBuf>,
+    /// Every setting by its dotted name, defaults included.
+    pub settings: BTreeMap<String, Value>,
 }
 
 /// The file of a node that keeps its state on a disk.
@@ -66,6 +112,39 @@ pub fn read_voter(path: &Path) -> Result<VoterFile, FileError> {
         return parse(path, &text).map(VoterFile::Gate);
     }
     Err(FileError::Stateless { path: path.to_owned() })
+}
+
+/// Reads and checks the file of any role; gives also where each of its settings stands.
+///
+/// # Errors
+/// [`FileError`].
+pub fn read_any(path: &Path) -> Result<(Common, impl Fn(&str) -> Option<usize>), FileError> {
+    let text = text(path)?;
+    let common = match read_voter(path) {
+        Ok(VoterFile::Gate(file)) => file.common(),
+        Ok(VoterFile::Manager(file)) => file.common(),
+        Err(FileError::Stateless { .. }) => parse::<WorkerFile>(path, &text)?.common(),
+        Err(error) => return Err(error),
+    };
+    let range = |error: ConfigError| FileError::Range {
+        path: path.to_owned(),
+        place: Place::of(error.field, &text),
+        error,
+    };
+    Ok((common.map_err(range)?, move |name: &str| error::line(name, &text)))
+}
+
+fn settings(file: &impl Serialize) -> BTreeMap<String, Value> {
+    let (mut open, mut all) = (vec![(String::new(), serde_json::json!(file))], BTreeMap::new());
+    while let Some((path, value)) = open.pop() {
+        match value {
+            Value::Object(table) => {
+                open.extend(table.into_iter().map(|(key, value)| (format!("{path}.{key}"), value)));
+            }
+            value => drop(all.insert(path[1..].to_owned(), value)),
+        }
+    }
+    all
 }
 
 fn text(path: &Path) -> Result<String, FileError> {

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use hyperscale_core::config::{ConfigError, LeaseConfig};
 use hyperscale_core::consensus::ConsensusConfig;
-use hyperscale_core::ids::NodeId;
-use serde::Deserialize;
+use hyperscale_core::ids::{ClusterId, NodeId};
 use serde::de::{Deserializer, Error as _};
+use serde::{Deserialize, Serialize};
 
 use crate::discovery::Target;
 use crate::node::DEFAULT_ENVIRONMENT;
 use crate::transport::Dial;
+use crate::trust::{RoleName, Subject};
 
 /// Plan time is slewed by 5 % at most: a fast and a slow clock, each off by more than this, would
 /// part faster than that. `(1 + d) / (1 - d) <= 1.05`.
@@ -20,7 +21,7 @@ const DRIFT_PPM_MAX: u32 = 24_000;
 const PEERS_MAX: usize = 16;
 
 /// A peer in a file.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerFile {
     /// Its number.
@@ -31,7 +32,7 @@ pub struct PeerFile {
 }
 
 /// Confirmations in a file.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LeaseFile {
     /// How long a confirmation lasts.
@@ -41,7 +42,7 @@ pub struct LeaseFile {
 }
 
 /// A group's timers in a file.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ConsensusFile {
     /// How often a leader is heard.
@@ -143,6 +144,10 @@ pub(super) fn others(
         return refuse(seen.len().to_string(), "0..=16 other nodes");
     }
     Ok(seen.into_iter().map(NodeId::new).collect())
+}
+
+pub(super) const fn subject(cluster: u64, role: RoleName, node: u64) -> Subject {
+    Subject { cluster: ClusterId::new(cluster), role, node: NodeId::new(node) }
 }
 
 pub(super) fn empty(field: &'static str) -> ConfigError {

@@ -1,10 +1,10 @@
 use super::*;
 
 const GATE: &str = "cluster = 1\nnode = 1\nstate_dir = \"s\"\napi = \"127.0.0.1:1\"\n";
-const GATES: &str = "peers = [{node = 1, addr = \"a:1\"}, {node = 2, addr = \"b:1\", api = \
+const GATES: &str = "peers = [{node = 1, addr = \"[::1]:1\"}, {node = 2, addr = \"[::1]:2\", api = \
                      \"b:2\"}]\n";
 const DATACENTERS: &str =
-    "[[datacenters]]\nname = \"dc\"\nmanagers = [{node = 9, addr = \"m:1\"}]\n";
+    "[[datacenters]]\nname = \"dc\"\nmanagers = [{node = 9, addr = \"localhost:1\"}]\n";
 const MANAGER: &str =
     "cluster = 1\nnode = 9\nstate_dir = \"s\"\ndatacenter = \"dc\"\nlisten = \"127.0.0.1:2\"\n";
 const WORKER: &str = "cluster = 1\nnode = 20\n";
@@ -29,7 +29,7 @@ fn a_misspelt_field_is_named_with_its_position() {
 
 #[test]
 fn values_out_of_range_are_refused_where_they_stand() {
-    let managers = "managers = [{node = 1, addr = \"a:1\"}]\n";
+    let managers = "managers = [{node = 1, addr = \"[::1]:1\"}]\n";
     let cases = [
         ("[lease]\nttl_ms = 1\n", "f: line 5, column 1: lease.ttl: 1ms is out of range"),
         ("lease = {drift_ppm = 24001}\n", "f: line 4, column 10: lease.drift_ppm: 24001"),
@@ -53,7 +53,7 @@ fn a_group_of_gates_needs_an_address_and_every_node_once() {
     assert_eq!(file.checked().expect("valid").consensus.peers, [two]);
     assert_eq!(file.dials().len(), 1);
     assert_eq!(file.apis(), [(two, "b:2".to_owned())].into());
-    let twice = "peers = [{node = 2, addr = \"a:1\"}, {node = 2, addr = \"b:1\"}]\n";
+    let twice = "peers = [{node = 2, addr = \"[::1]:1\"}, {node = 2, addr = \"[::1]:2\"}]\n";
     let error = refused::<ManagerFile>(&format!("{MANAGER}{twice}"));
     assert!(error.starts_with("f: line 6, column 1: peers: node 2 twice"), "{error}");
 }
@@ -84,7 +84,7 @@ fn a_file_says_which_role_keeps_a_disk() {
 
 #[test]
 fn how_nodes_judge_each_other_is_checked_where_it_stands() {
-    let managers = "managers = [{node = 1, addr = \"a:1\"}]\n";
+    let managers = "managers = [{node = 1, addr = \"[::1]:1\"}]\n";
     let error = refused::<WorkerFile>(&format!(
         "{WORKER}{managers}[membership]\nproxies = 1\nperiod_ms = 9\n"
     ));
@@ -94,4 +94,28 @@ fn how_nodes_judge_each_other_is_checked_where_it_stands() {
     assert!(error.starts_with("f: line 9, column 1: health.suspect_after: 1.999s"), "{error}");
     let error = refused::<ManagerFile>(&format!("{MANAGER}stuck_after_ms = 999\n"));
     assert!(error.starts_with("f: line 6, column 1: stuck_after: 999"), "{error}");
+}
+
+#[test]
+fn plain_text_leaves_the_machine_only_where_the_file_says_so() {
+    let far = format!("{WORKER}managers = [{{node = 1, addr = \"dns://far:1\"}}]\n");
+    let open = format!("{GATE}{DATACENTERS}").replace("127.0.0.1:1", "0.0.0.0:1");
+    for error in [refused::<WorkerFile>(&far), refused::<GateFile>(&open)] {
+        assert!(error.contains("[tls]") && error.contains("insecure = true"), "{error}");
+    }
+    let tls = "tls = {ca = \"a\", cert = \"b\", key = \"c\"}\n";
+    for more in [tls, "insecure = true\n"] {
+        parsed::<WorkerFile>(&format!("{far}{more}")).expect(more);
+    }
+}
+
+#[test]
+fn every_setting_is_known_with_its_line() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = dir.path().join("node.toml");
+    std::fs::write(&path, format!("{MANAGER}[lease]\nttl_ms = 4000\n")).expect("written");
+    let (common, line) = read_any(&path).expect("valid");
+    let of = |name: &str| (common.settings[name].clone(), line(name));
+    assert_eq!(of("lease.ttl_ms"), (4000.into(), Some(7)));
+    assert_eq!(of("lease.drift_ppm"), (10_000.into(), None));
 }

@@ -1,19 +1,23 @@
 //! A worker's file.
 
 use std::fmt;
+use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use hyperscale_core::config::{ConfigError, WorkerConfig};
+use hyperscale_core::config::{ConfigError, DatacenterConfig, Topology, WorkerConfig};
 use hyperscale_core::ids::NodeId;
-use serde::Deserialize;
 use serde::de::{Deserializer, Error, Unexpected, Visitor};
+use serde::{Deserialize, Serialize};
 
 use super::judgement::MembershipFile;
+use super::security::{self, TlsFile};
 use super::shared::{self, LeaseFile, PeerFile};
-use super::{NodeFile, available_cores};
+use super::{Common, NodeFile, available_cores};
+use crate::trust::RoleName;
 
 /// A worker's file.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WorkerFile {
     /// The cluster's number.
@@ -44,6 +48,13 @@ pub struct WorkerFile {
     /// How long a worker that was asked to leave may take.
     #[serde(default = "shared::drain_timeout_ms")]
     pub drain_timeout_ms: u64,
+    /// Mutual TLS with its peers.
+    pub tls: Option<TlsFile>,
+    /// Plain text is wanted, though not everything is on loopback.
+    #[serde(default)]
+    pub insecure: bool,
+    /// Where `/healthz`, `/readyz` and `/metrics` are served, to everybody.
+    pub monitor: Option<SocketAddr>,
     /// Record every input into this file.
     pub record: Option<PathBuf>,
     /// Write what happens into this file, one JSON object a line.
@@ -58,6 +69,15 @@ pub enum CoresFile {
     Auto,
     /// So many.
     Count(u16),
+}
+
+impl Serialize for CoresFile {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Auto => to.serialize_str("auto"),
+            Self::Count(count) => to.serialize_u16(*count),
+        }
+    }
 }
 
 impl<'de> Deserialize<'de> for CoresFile {
@@ -98,6 +118,12 @@ impl NodeFile for WorkerFile {
             let value = self.room_per_mille.to_string();
             return Err(ConfigError { field: "room_per_mille", value, range: "1..=1000" });
         }
+        security::check(
+            self.tls.as_ref(),
+            self.insecure,
+            [],
+            self.managers.iter().map(PeerFile::dial),
+        )?;
         let managers = self.managers.iter().map(|peer| NodeId::new(peer.node)).collect();
         let cores = match self.cores {
             CoresFile::Auto => available_cores(),
@@ -108,6 +134,26 @@ impl NodeFile for WorkerFile {
             lease: self.lease.checked()?,
             membership: self.membership.checked()?,
             ..WorkerConfig::new(NodeId::new(self.node), cores, managers)
+        })
+    }
+
+    fn common(&self) -> Result<Common, ConfigError> {
+        let managers = self.checked()?.managers;
+        let datacenters = vec![DatacenterConfig { name: String::new(), managers }];
+        Ok(Common {
+            subject: shared::subject(self.cluster, RoleName::Worker, self.node),
+            environment: self.environment.clone(),
+            listen: None,
+            monitor: self.monitor,
+            hosts: Vec::new(),
+            tls: self.tls.clone(),
+            topology: Topology { datacenters, ..Topology::default() },
+            members: self.managers.iter().map(PeerFile::dial).collect(),
+            others: Vec::new(),
+            drain_timeout: Duration::from_millis(self.drain_timeout_ms),
+            record: self.record.clone(),
+            event_log: self.event_log.clone(),
+            settings: super::settings(self),
         })
     }
 }

@@ -10,6 +10,7 @@
 //! Does not do: decide anything.
 
 mod observer;
+mod pulse;
 pub(crate) mod sampler;
 mod world;
 
@@ -31,6 +32,8 @@ use crate::record::Recorder;
 use crate::store::{Journal, StoreError};
 
 use observer::Observer;
+use pulse::Beat;
+pub use pulse::{Pulse, Reading};
 pub use world::{EngineOrder, World};
 
 /// A deadline that has passed waits so long for inputs that are queued.
@@ -66,13 +69,20 @@ pub struct Driver<R, W> {
     overdue: Option<Instant>,
     recorder: Option<Recorder>,
     observer: Option<Observer>,
+    beat: Beat,
 }
 
 impl<R: Role, W: World> Driver<R, W> {
     /// Assembles a driver; `journal` must be the one the node was recovered from.
     pub fn new(node: Node<R>, world: W, journal: Journal, inbox: mpsc::Receiver<Input>) -> Self {
-        let hold = Hold::new(node.appended());
-        Self { node, world, journal, inbox, hold, overdue: None, recorder: None, observer: None }
+        let (hold, beat) = (Hold::new(node.appended()), Beat::new(journal.syncs.clone()));
+        let (overdue, recorder, observer) = (None, None, None);
+        Self { node, world, journal, inbox, hold, overdue, recorder, observer, beat }
+    }
+
+    /// How the node is, from now on.
+    pub fn pulse(&self) -> Pulse {
+        self.beat.pulse.clone()
     }
 
     /// Records every `(now, input)`, so that the node's life can be replayed.
@@ -120,17 +130,19 @@ impl<R: Role, W: World> Driver<R, W> {
             self.overdue = queued.is_some().then_some(overdue);
             return Ok(Some(queued.unwrap_or(Input::Wake)));
         }
-        let timer = async {
-            match wait {
-                Some(wait) => tokio::time::sleep(wait).await,
-                None => std::future::pending().await,
+        let due = wait.map(|wait| tokio::time::Instant::now() + wait);
+        loop {
+            let beat = tokio::time::Instant::now() + pulse::EVERY;
+            tokio::select! {
+                biased;
+                durable = self.journal.durable() => return Ok(Some(Input::Durable(durable?))),
+                input = self.inbox.recv() => return Ok(input),
+                () = tokio::time::sleep_until(due.map_or(beat, |due| due.min(beat))) => {}
             }
-        };
-        tokio::select! {
-            biased;
-            durable = self.journal.durable() => Ok(Some(Input::Durable(durable?))),
-            input = self.inbox.recv() => Ok(input),
-            () = timer => Ok(Some(Input::Wake)),
+            if due.is_some_and(|due| due <= beat) {
+                return Ok(Some(Input::Wake));
+            }
+            self.beat.on_turned(clock::now(), &self.node, self.hold.count());
         }
     }
 
@@ -180,6 +192,7 @@ impl<R: Role, W: World> Driver<R, W> {
                 }
             }
         }
+        self.beat.on_turned(now, &self.node, self.hold.count());
         Ok(())
     }
 }

@@ -5,10 +5,10 @@
 //! was put in by the time that it waited. One is on its way at a time.
 
 use std::fs;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use hyperscale_core::input::{Input, Sample};
-use hyperscale_core::time::{Instant, WallTime};
+use hyperscale_core::time::Instant;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::mpsc;
 
@@ -42,7 +42,7 @@ pub(crate) fn start(inbox: &mpsc::Sender<Input>, peers: Peers, memory_max: Optio
                     None => host.memory_permille(),
                 },
                 dropped: peers.dropped(),
-                wall: wall(),
+                wall: clock::wall(),
             };
             last = (now, used);
             if inbox.send(Input::Sampled(sample)).await.is_err() {
@@ -65,11 +65,6 @@ pub(super) fn arrived(now: Instant, input: Input) -> Input {
 
 fn per_mille(part: u128, whole: u128) -> u16 {
     (part * 1_000 / whole.max(1)).min(1_000) as u16
-}
-
-fn wall() -> WallTime {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    WallTime::from_millis(u64::try_from(since.as_millis()).unwrap_or(0))
 }
 
 fn cpu_time() -> Duration {

@@ -208,6 +208,13 @@ impl Upload {
         Ok(Self { shelf, draft })
     }
 
+    /// Keeps one that is at hand. Blocks.
+    pub(crate) fn whole(shelf: Shelf, bytes: &[u8]) -> Result<StoredFile, UploadError> {
+        let mut upload = Self::begin(shelf, bytes.len() as u64)?;
+        upload.write(bytes)?;
+        upload.finish(name(bytes).hash)
+    }
+
     /// What follows. Blocks.
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<(), UploadError> {
         let Some(draft) = &mut self.draft else { return Err(UploadError::Other) };

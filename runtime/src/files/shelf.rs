@@ -19,6 +19,7 @@ use ring::digest::{Context, SHA256};
 use tokio::sync::watch;
 
 use super::table::Table;
+use crate::store::private_file;
 
 /// Bytes that are read at a time.
 const READ_BYTES: usize = 1 << 20;
@@ -165,7 +166,7 @@ impl Shelf {
             Some(folder) => {
                 let number = self.drafts.fetch_add(1, Ordering::Relaxed);
                 let path = folder.join(format!("{number}.{BEGUN}"));
-                Sink::File(File::create(&path)?, path)
+                Sink::File(private_file(&path)?, path)
             }
             None => Sink::Memory(Vec::with_capacity(usize::try_from(bytes).unwrap_or(0))),
         };

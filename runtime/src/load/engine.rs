@@ -21,7 +21,6 @@ use hyperscale_core::ids::RunId;
 use hyperscale_core::input::{EngineEvent, Input};
 use hyperscale_core::limits::RUNS_PER_WORKER_MAX;
 use hyperscale_core::plan::Slice;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, watch};
 use tokio::task::LocalSet;
@@ -94,12 +93,8 @@ impl Engine {
     /// # Errors
     /// A thread could not be started.
     pub fn start(cores: u16, events: mpsc::Sender<Input>) -> io::Result<Self> {
-        let limit = getrlimit(Resource::Nofile);
-        let current = Some(super::http::failure::open_files_max());
-        if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit }) {
-            // Connections above the soft limit will fail, and be counted.
-            tracing::debug!(%error, "the limit of open files stays as it is");
-        }
+        // Connections above the limit will fail, and be counted.
+        crate::host::descriptors();
         let start = |name: String| LoadThread::start(name, events.clone());
         let cores = (0..cores.max(1)).map(|core| {
             let open_loops = start(format!("load-{core}"))?;

@@ -40,7 +40,7 @@ impl Rig {
         let config = WorkerConfig::new(WORKER, 1, vec![MANAGER]);
         let worker = start_worker(seat, ClusterId::new(1), config, engine, options);
         let worker = worker.expect("started");
-        let (inbox, boot) = (worker.inbox.clone(), worker.hello.boot);
+        let (inbox, boot) = (worker.endpoint.inbox.clone(), worker.endpoint.hello.boot);
         Self { worker: Some(worker), inbox, boot, inputs, orders }
     }
 
@@ -91,17 +91,8 @@ impl Rig {
 
     /// Stops the worker as the first SIGTERM does.
     fn stopped(&mut self, patience: Duration) -> JoinHandle<Result<(), NodeError>> {
-        let mut first = true;
-        let stop = move || {
-            let asked = std::mem::take(&mut first);
-            async move {
-                if !asked {
-                    std::future::pending::<()>().await;
-                }
-            }
-        };
         let worker = self.worker.take().expect("once");
-        tokio::spawn(until_stopped(worker, patience, stop))
+        tokio::spawn(until_stopped(worker, patience, async {}))
     }
 }
 
@@ -192,10 +183,10 @@ async fn a_node_with_peers_begins_no_group_by_itself() {
     let error = start(vec![WORKER]).expect_err("not formed");
     assert!(matches!(error, NodeError::Store(StoreError::Unformed { .. })), "{error}");
     assert!(!state.exists(), "nothing was written");
-    let owner = Owner { cluster, role: RoleName::Manager, node: MANAGER };
+    let owner = Subject { cluster, role: RoleName::Manager, node: MANAGER };
     let founding = crate::formation::Founding::Init;
     let founded = crate::formation::found(&state, owner, founding).expect("founded");
     let running = start(vec![WORKER]).expect("formed");
-    assert_eq!(running.hello.disk, founded.disk);
-    assert_eq!(running.hello.datacenter.as_deref(), Some("dc"));
+    assert_eq!(running.endpoint.hello.disk, founded.disk);
+    assert_eq!(running.endpoint.hello.datacenter.as_deref(), Some("dc"));
 }

@@ -1,11 +1,11 @@
 //! Opening a node's directory: lock, identity, recovery.
 
-use std::fmt;
-use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::Write;
+use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
+use std::io::{self, Write};
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
-use hyperscale_core::ids::{ClusterId, DiskId, Lsn, NodeId};
+use hyperscale_core::ids::{DiskId, Lsn};
 use hyperscale_core::journal::recover::recover;
 use hyperscale_core::journal::replay;
 use hyperscale_core::journal::segment::{self, Identity};
@@ -14,27 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use super::StoreError;
 use super::journal::Journal;
-use crate::transport::RoleName;
+use crate::trust::Subject;
 
 const IDENTITY: &str = "identity.json";
 const LOCK: &str = "lock";
-
-/// Whose disk it is.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Owner {
-    /// The cluster.
-    pub cluster: ClusterId,
-    /// The role.
-    pub role: RoleName,
-    /// The node.
-    pub node: NodeId,
-}
-
-impl fmt::Display for Owner {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} of cluster {}", self.role, self.node, self.cluster)
-    }
-}
 
 /// A node's open directory.
 #[derive(Debug)]
@@ -49,7 +32,7 @@ pub struct Disk {
 
 #[derive(Serialize, Deserialize)]
 struct IdentityFile {
-    owner: Owner,
+    owner: Subject,
     disk: DiskId,
 }
 
@@ -78,7 +61,7 @@ impl Disk {
     ///
     /// # Errors
     /// [`StoreError`]; a torn tail is not an error, it is cut off.
-    pub fn open(dir: &Path, owner: Owner, expect: Expect) -> Result<Self, StoreError> {
+    pub fn open(dir: &Path, owner: Subject, expect: Expect) -> Result<Self, StoreError> {
         let unformed = || StoreError::Unformed { path: dir.to_owned() };
         match expect {
             Expect::Any(_) => {}
@@ -86,8 +69,7 @@ impl Disk {
             Expect::Formed => {}
             Expect::Blank(_) => strangers(dir)?,
         }
-        fs::create_dir_all(dir).map_err(StoreError::io(dir))?;
-        let lock = lock(dir)?;
+        let lock = private_folder(dir)?;
         let disk = match (known(dir, owner)?, expect.fresh()) {
             (Some(disk), _) => disk,
             (None, Some(fresh)) => {
@@ -120,7 +102,7 @@ impl Disk {
     ///
     /// # Errors
     /// As [`Disk::open`], but for a directory in use.
-    pub fn look(dir: &Path, owner: Owner) -> Result<Option<(DiskId, Recovered)>, StoreError> {
+    pub fn look(dir: &Path, owner: Subject) -> Result<Option<(DiskId, Recovered)>, StoreError> {
         let Some(disk) = known(dir, owner)? else { return Ok(None) };
         Ok(Some((disk, contents(dir, owner, disk)?.recovered)))
     }
@@ -146,7 +128,7 @@ struct Contents {
     header: segment::Header,
 }
 
-fn contents(dir: &Path, owner: Owner, disk: DiskId) -> Result<Contents, StoreError> {
+fn contents(dir: &Path, owner: Subject, disk: DiskId) -> Result<Contents, StoreError> {
     let (cluster, node) = (owner.cluster.get(), owner.node.get());
     let identity = Identity { cluster, node, disk: disk.get() };
     let segments = read(dir, "journal")?;
@@ -169,14 +151,29 @@ fn contents(dir: &Path, owner: Owner, disk: DiskId) -> Result<Contents, StoreErr
     Ok(Contents { recovered: Recovered { snapshot, records, last }, torn, header })
 }
 
+/// Makes a folder that only this user may enter, since plans and keys will be in it, and locks it
+/// for as long as what this gives is kept.
+///
+/// # Errors
+/// It cannot be made, or is in use.
+pub fn private_folder(dir: &Path) -> Result<File, StoreError> {
+    fs::create_dir_all(dir).map_err(StoreError::io(dir))?;
+    // A volume may belong to somebody else; its files are private all the same.
+    let _ = fs::set_permissions(dir, Permissions::from_mode(0o700));
+    lock(dir)
+}
+
+/// As `File::create`, for this user alone.
+///
+/// # Errors
+/// The system's.
+pub fn private_file(path: &Path) -> io::Result<File> {
+    OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)
+}
+
 fn lock(dir: &Path) -> Result<File, StoreError> {
     let path = dir.join(LOCK);
-    let file = OpenOptions::new()
-        .create(true)
-        .truncate(false)
-        .write(true)
-        .open(&path)
-        .map_err(StoreError::io(&path))?;
+    let file = private_file(&path).map_err(StoreError::io(&path))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(StoreError::Locked { path: dir.to_owned() }),
@@ -185,11 +182,11 @@ fn lock(dir: &Path) -> Result<File, StoreError> {
 }
 
 /// The disk that `dir` is, if it is one.
-fn known(dir: &Path, owner: Owner) -> Result<Option<DiskId>, StoreError> {
+fn known(dir: &Path, owner: Subject) -> Result<Option<DiskId>, StoreError> {
     let path = dir.join(IDENTITY);
     let bytes = match fs::read(&path) {
         Ok(bytes) => bytes,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(StoreError::Io { path, error }),
     };
     let found: IdentityFile = serde_json::from_slice(&bytes)
@@ -208,7 +205,7 @@ fn known(dir: &Path, owner: Owner) -> Result<Option<DiskId>, StoreError> {
 fn strangers(dir: &Path) -> Result<(), StoreError> {
     let entries = match fs::read_dir(dir) {
         Ok(entries) => entries,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(StoreError::Io { path: dir.to_owned(), error }),
     };
     for entry in entries {
@@ -269,18 +266,21 @@ fn settle(dir: &Path, last: u64) -> Result<(), StoreError> {
         file.write_all(&bytes).and_then(|()| file.sync_all())
     });
     match rewritten {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(StoreError::Io { path, error })
         }
         Ok(()) | Err(_) => sync_dir(dir),
     }
 }
 
-/// Writes a file so that it is there whole or not at all.
-pub(super) fn write_whole(dir: &Path, name: &str, pieces: &[&[u8]]) -> Result<(), StoreError> {
+/// Writes a private file so that it is there whole or not at all.
+///
+/// # Errors
+/// The system's; what had that name before still has it.
+pub fn write_whole(dir: &Path, name: &str, pieces: &[&[u8]]) -> Result<(), StoreError> {
     let path: PathBuf = dir.join(name);
     let part = dir.join(format!("{name}.part"));
-    let written = File::create(&part)
+    let written = private_file(&part)
         .and_then(|mut file| {
             pieces.iter().try_for_each(|piece| file.write_all(piece)).and_then(|()| file.sync_all())
         })

@@ -7,13 +7,14 @@
 use std::fs::File;
 use std::path::Path;
 use std::sync::mpsc as std_mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use hyperscale_core::ids::Lsn;
 use hyperscale_core::journal::segment::Header;
 use hyperscale_core::journal::{Record, Snapshot};
 use hyperscale_core::limits;
 use hyperscale_core::wire::codec;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use tokio::sync::mpsc;
 
 use super::StoreError;
@@ -39,13 +40,15 @@ pub struct Journal {
     /// Says that everything is written and the lock is given back.
     ended: Option<std_mpsc::Receiver<()>>,
     _silence: Option<Told>,
+    /// How long each write with its sync took.
+    pub(crate) syncs: Histogram,
 }
 
 impl Journal {
     /// The journal of a node that writes none (a worker): an append is an error.
     pub fn none() -> Self {
         let (silence, durable) = mpsc::unbounded_channel();
-        Self { orders: None, durable, ended: None, _silence: Some(silence) }
+        Self { orders: None, durable, ended: None, _silence: Some(silence), syncs: timings() }
     }
 
     /// Opens a new segment; `lock` is held as long as the journal lives.
@@ -64,8 +67,10 @@ impl Journal {
         });
         let snapshots = snapshots.map_err(StoreError::io(dir))?;
         let segments = Segments::new(dir.to_owned(), header);
+        let syncs = timings();
+        let timed = syncs.clone();
         let journal = named("journal").spawn(move || {
-            if let Err(error) = write(segments, &queue, checkpoints, &told) {
+            if let Err(error) = write(segments, &queue, checkpoints, &told, &timed) {
                 let _ = told.send(Err(error));
             }
             let _ = snapshots.join();
@@ -73,7 +78,7 @@ impl Journal {
             let _ = end.send(());
         });
         journal.map_err(StoreError::io(dir))?;
-        Ok(Self { orders: Some(orders), durable, ended: Some(ended), _silence: None })
+        Ok(Self { orders: Some(orders), durable, ended: Some(ended), _silence: None, syncs })
     }
 
     /// Queues a record.
@@ -144,18 +149,25 @@ impl Drop for Journal {
     }
 }
 
+/// For what waits for a disk: from a quarter of a millisecond to eight seconds.
+pub(crate) fn timings() -> Histogram {
+    Histogram::new(exponential_buckets(0.000_25, 2.0, 16))
+}
+
 /// Carries out orders until there can be no more.
 fn write(
     mut segments: Segments,
     queue: &std_mpsc::Receiver<Order>,
     checkpoints: std_mpsc::SyncSender<Checkpoint>,
     told: &Told,
+    syncs: &Histogram,
 ) -> Result<(), StoreError> {
     let mut shortage = Shortage::of("the journal");
     let mut batch = Batch::default();
     // The newest checkpoint, while the snapshots' thread has no place for it.
     let mut waiting = None;
     loop {
+        let began = Instant::now();
         let written = segments.write(&batch.records);
         if shortage.lasts(&written) && !batch.is_last {
             std::thread::sleep(Shortage::RETRY);
@@ -164,6 +176,7 @@ fn write(
         }
         written?;
         if !std::mem::take(&mut batch.records).is_empty() {
+            syncs.observe(began.elapsed().as_secs_f64());
             let _ = told.send(Ok(segments.durable()));
         }
         if let Some((upto, snapshot)) = batch.checkpoint.take() {

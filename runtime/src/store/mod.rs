@@ -21,8 +21,9 @@ mod segments;
 mod shortage;
 mod snapshots;
 
-pub use disk::{Disk, Expect, Owner};
+pub use disk::{Disk, Expect, private_file, private_folder, write_whole};
 pub use journal::Journal;
+pub(crate) use journal::timings;
 
 use std::io;
 use std::path::PathBuf;

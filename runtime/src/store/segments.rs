@@ -9,7 +9,7 @@ use hyperscale_core::journal::segment::{self, Header};
 use hyperscale_core::wire::codec::CodecError;
 
 use super::StoreError;
-use super::disk::sync_dir;
+use super::disk::{private_file, sync_dir};
 
 /// A segment that has grown beyond this is followed by a new one, bytes.
 const SEGMENT_BYTES: u64 = 16 << 20;
@@ -76,7 +76,7 @@ impl Segments {
     fn create(&self) -> Result<(File, u64), StoreError> {
         let (path, mut bytes) = (self.path(), Vec::new());
         segment::write_header(&self.header, &mut bytes);
-        let file = File::create(&path).map_err(StoreError::io(&path))?;
+        let file = private_file(&path).map_err(StoreError::io(&path))?;
         file.write_all_at(&bytes, 0)
             .and_then(|()| file.sync_all())
             .map_err(StoreError::io(path))?;

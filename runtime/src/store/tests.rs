@@ -5,10 +5,10 @@ use hyperscale_core::ids::{ClusterId, DiskId, GroupId, Lsn, NodeId, Term};
 use hyperscale_core::journal::Record;
 
 use super::*;
-use crate::transport::RoleName;
+use crate::trust::{RoleName, Subject};
 
-fn owner(node: u64) -> Owner {
-    Owner { cluster: ClusterId::new(1), role: RoleName::Manager, node: NodeId::new(node) }
+fn owner(node: u64) -> Subject {
+    Subject { cluster: ClusterId::new(1), role: RoleName::Manager, node: NodeId::new(node) }
 }
 
 fn record(n: u64) -> Record {

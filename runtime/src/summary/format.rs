@@ -69,7 +69,7 @@ pub(super) fn micros(value: f64) -> f64 {
 }
 
 /// RFC 3339 in UTC with whole seconds; times before 1970 show as 1970.
-pub(crate) fn rfc3339(time: SystemTime) -> String {
+pub fn rfc3339(time: SystemTime) -> String {
     let since = time.duration_since(UNIX_EPOCH).map_or(0, |span| span.as_secs());
     let (days, rest) = (since / 86_400, since % 86_400);
     // Howard Hinnant's days_from_civil, inverted: years start in March, so that the leap day is the

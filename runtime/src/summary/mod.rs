@@ -25,8 +25,9 @@ pub use document::{
     Step, Summary, Threshold, Trend, Values, Workflow,
 };
 pub use findings::several;
+pub(crate) use format::coverage;
+pub use format::rfc3339;
 pub use format::{bytes, duration_ms, percent, seconds};
-pub(crate) use format::{coverage, rfc3339};
 pub use metrics::{rate_of, workflow_metrics};
 pub use requests::{Requests, count_of, trend_of};
 pub use sheet::{COLUMNS, Sheet, Tone, fitted, folded};

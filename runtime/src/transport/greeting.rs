@@ -3,33 +3,13 @@
 //! The protocol's version is in the frame's header and nowhere else. A later minor adds fields of a
 //! greeting at its end, where an older one does not look.
 
-use std::fmt;
-
 use hyperscale_core::ids::{BootId, ClusterId, DiskId, NodeId};
 use hyperscale_core::wire::codec::{self, CodecError};
 use hyperscale_core::wire::version::{Features, Version};
 use serde::{Deserialize, Serialize};
 
-/// What a node is.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum RoleName {
-    /// Takes jobs.
-    Gate,
-    /// Schedules a datacenter.
-    Manager,
-    /// Generates load.
-    Worker,
-}
-
-impl fmt::Display for RoleName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Gate => "gate",
-            Self::Manager => "manager",
-            Self::Worker => "worker",
-        })
-    }
-}
+use super::refusals::Cause;
+use crate::trust::{RoleName, Subject};
 
 /// Who one side is.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -133,12 +113,38 @@ pub enum GreetingError {
         /// Who was expected.
         expected: NodeId,
     },
+    /// The peer has shown no certificate that is believed here, or does not believe ours.
+    #[error("TLS: {0}; both need a valid certificate of one authority")]
+    Handshake(String),
+    /// The peer says that it is another node than its certificate does.
+    #[error("it greets as {claimed} with the certificate of {proved}")]
+    Forged {
+        /// Its word.
+        claimed: Subject,
+        /// Its certificate's.
+        proved: Subject,
+    },
+    /// The roster does not have the peer: it was removed, or has only just come.
+    #[error("{0} is no node that this one works with")]
+    Unlisted(NodeId),
     /// The peer refused us.
     #[error("refused by the peer: {0}")]
     Refused(String),
     /// The peer did not greet in time or not in our protocol.
     #[error("no greeting: {0}")]
     Silent(String),
+}
+
+impl GreetingError {
+    /// As what it is counted.
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            Self::Handshake(_) => Cause::Handshake,
+            Self::Forged { .. } => Cause::Forged,
+            Self::Unlisted(_) => Cause::Unlisted,
+            _ => Cause::Greeting,
+        }
+    }
 }
 
 impl Greeting {
@@ -149,6 +155,11 @@ impl Greeting {
 }
 
 impl Hello {
+    /// Who it says it is.
+    pub const fn subject(&self) -> Subject {
+        Subject { cluster: self.cluster, role: self.role, node: self.node }
+    }
+
     /// Whether `self` talks to `peer`; `expected` is the node that was dialled.
     ///
     /// # Errors

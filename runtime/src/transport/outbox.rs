@@ -26,6 +26,7 @@ struct Frames {
     queues: [VecDeque<Bytes>; 4],
     bytes: usize,
     closed: bool,
+    is_taken: bool,
 }
 
 /// A bounded queue of frames; clones share it.
@@ -76,6 +77,16 @@ impl Outbox {
     pub(super) fn close(&self) {
         self.lock().closed = true;
         self.filled.notify_one();
+    }
+
+    /// The same, since another process has connected as this peer.
+    pub(super) fn on_taken(&self) {
+        self.lock().is_taken = true;
+        self.close();
+    }
+
+    pub(super) fn is_taken(&self) -> bool {
+        self.lock().is_taken
     }
 
     fn lock(&self) -> MutexGuard<'_, Frames> {

@@ -1,101 +1,45 @@
 //! Listening and dialling, with back-off.
 
-use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use hyperscale_core::discovery::Chooser;
 use hyperscale_core::ids::NodeId;
-use hyperscale_core::input::Input;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::mpsc;
-use tokio::task::{JoinHandle, JoinSet};
 
+use super::link::{Ended, Endpoint, Link};
+use super::peers::Direction;
+use super::refusals::Cause;
 use crate::clock;
 use crate::discovery::{Names, Target, TargetError};
+use crate::door::{Caps, Door, Pass};
 
-use super::greeting::Hello;
-use super::link::Link;
-use super::peers::{Direction, Peers};
-
-/// Connections one node accepts at a time; further ones wait in the kernel's queue.
-const CONNECTIONS_MAX: usize = 16_384;
+/// Any number of workers may be behind one address.
+const CAPS: Caps = Caps { all: 16_384, of_one: 16_384, spares_known: true };
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// After a peer has ended a link that worked, and said why: two nodes of one number would else
+/// take it from each other all the time.
+const BACKOFF_REFUSED: Duration = Duration::from_secs(10);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The log has a peer that is out of reach for so long: one that starts or restarts is no news.
+const MISSED_AFTER: Duration = Duration::from_secs(3);
 
-/// A bound listener; dropping it closes it and every connection it accepted.
-#[derive(Debug)]
-pub struct Listener {
-    addr: SocketAddr,
-    task: JoinHandle<()>,
+/// Accepts peers and feeds what they say to the node, for ever.
+pub(super) async fn accept(listener: TcpListener, me: Endpoint) {
+    let on_full = |from| me.peers.on_refused(Cause::Crowded, from, &"too many connections");
+    Door::new(listener, CAPS).attend(|stream, pass| serve(stream, pass, me.clone()), on_full).await;
 }
 
-impl Listener {
-    /// Where it listens.
-    pub fn addr(&self) -> SocketAddr {
-        self.addr
-    }
-}
-
-impl Drop for Listener {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
-}
-
-/// Accepts peers and feeds what they say into `inbox`.
-///
-/// # Errors
-/// When the address cannot be bound (`AddrInUse` when the port is taken).
-pub async fn listen(
-    addr: &str,
-    me: Hello,
-    peers: Peers,
-    inbox: mpsc::Sender<Input>,
-) -> io::Result<Listener> {
-    let listener = TcpListener::bind(addr).await?;
-    let addr = listener.local_addr()?;
-    let task = tokio::spawn(accept(listener, me, peers, inbox));
-    Ok(Listener { addr, task })
-}
-
-async fn accept(listener: TcpListener, me: Hello, peers: Peers, inbox: mpsc::Sender<Input>) {
-    let mut connections = JoinSet::new();
-    loop {
-        let accepted = tokio::select! {
-            accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => accepted,
-            Some(_) = connections.join_next() => continue,
-        };
-        match accepted {
-            Ok((stream, addr)) => {
-                let (me, peers, inbox) = (me.clone(), peers.clone(), inbox.clone());
-                connections.spawn(serve(stream, addr, me, peers, inbox));
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(BACKOFF_MIN).await;
-            }
-        }
-    }
-}
-
-async fn serve(
-    stream: TcpStream,
-    addr: SocketAddr,
-    me: Hello,
-    peers: Peers,
-    inbox: mpsc::Sender<Input>,
-) {
+async fn serve(stream: TcpStream, pass: Pass, me: Endpoint) {
     match Link::greet(stream, &me, None).await {
         Ok(link) => {
-            let (node, role) = (link.peer.node, link.peer.role);
-            let (minor, features) = (link.minor, link.features());
-            tracing::info!(%node, %role, %addr, minor, %features, "connected");
-            let reason = link.run(Direction::Accepted, &peers, &inbox).await;
-            tracing::info!(%node, %role, %addr, reason, "disconnected");
+            pass.on_known();
+            let (node, role, addr) = (link.peer.node, link.peer.role, pass.from);
+            tracing::debug!(%node, %role, %addr, "connected");
+            let ended = link.run(Direction::Accepted, &me).await;
+            tracing::debug!(%node, %role, %addr, ?ended, "disconnected");
         }
-        Err(error) => tracing::warn!(%addr, %error, "a peer was refused"),
+        Err(error) => me.peers.on_refused(error.cause(), pass.from.ip(), &error),
     }
 }
 
@@ -113,7 +57,7 @@ const TRIES_MAX: usize = 8;
 
 /// A peer that is looked for.
 #[derive(Debug)]
-struct Search {
+pub(super) struct Search {
     to: Dial,
     target: Result<Target, String>,
     names: Names,
@@ -123,13 +67,13 @@ struct Search {
 }
 
 impl Search {
-    fn new(to: Dial, me: NodeId, names: Names) -> Self {
+    pub(super) fn new(to: Dial, me: NodeId, names: Names) -> Self {
         let target = to.addr.parse().map_err(|error: TargetError| error.to_string());
         Self { to, target, names, chooser: Chooser::new(me.get()), fresh: false }
     }
 
     /// Connects to the first address at which the peer answers.
-    async fn connect(&mut self, me: &Hello) -> Result<Link, String> {
+    async fn connect(&mut self, me: &Endpoint) -> Result<Link, String> {
         let target = self.target.as_ref().map_err(Clone::clone)?;
         let found = self.names.resolve(target, std::mem::replace(&mut self.fresh, true)).await;
         self.chooser.on_resolved(found.map_err(|error| error.to_string())?);
@@ -154,34 +98,44 @@ impl Search {
     }
 }
 
-/// Keeps a connection to a peer until the task is aborted or the node ends; backs off between
-/// attempts.
-pub fn dial(to: Dial, me: Hello, peers: Peers, inbox: mpsc::Sender<Input>) -> JoinHandle<()> {
-    let search = Search::new(to, me.node, Names::system());
-    tokio::spawn(keep(search, me, peers, inbox))
-}
-
-async fn keep(mut search: Search, me: Hello, peers: Peers, inbox: mpsc::Sender<Input>) {
-    let to = search.to.clone();
-    let mut backoff = BACKOFF_MIN;
-    let mut told = String::new();
-    while !inbox.is_closed() {
-        let failure = match search.connect(&me).await {
+/// Keeps a connection to a peer until the node ends; backs off between attempts.
+pub(super) async fn keep(mut search: Search, me: Endpoint) {
+    let Dial { node, addr } = search.to.clone();
+    let (mut backoff, mut reached, mut is_missed) = (BACKOFF_MIN, clock::now(), false);
+    while !me.inbox.is_closed() {
+        let why = match search.connect(&me).await {
             Ok(link) => {
-                tracing::info!(node = %to.node, addr = to.addr, "connected");
                 let since = clock::now();
-                let failure = link.run(Direction::Dialled, &peers, &inbox).await;
+                let mut running = std::pin::pin!(link.run(Direction::Dialled, &me));
                 // A peer that refuses this node does so after it has greeted.
-                if clock::now().since(since) > BACKOFF_MAX {
-                    (backoff, told) = (BACKOFF_MIN, String::new());
+                let ended = match tokio::time::timeout(BACKOFF_MAX, &mut running).await {
+                    Ok(ended) => ended,
+                    Err(_) => {
+                        if std::mem::take(&mut is_missed) {
+                            tracing::info!(%node, addr, "a peer is reached again");
+                        }
+                        running.await
+                    }
+                };
+                let has_worked = clock::now().since(since) > BACKOFF_MAX;
+                if has_worked {
+                    (backoff, reached) = (BACKOFF_MIN, clock::now());
                 }
-                failure
+                match ended {
+                    Ended::Refused(why) if has_worked => {
+                        tracing::warn!(%node, addr, why, "a peer has turned this node away");
+                        (backoff, is_missed) = (BACKOFF_REFUSED, true);
+                        why
+                    }
+                    Ended::Refused(why) => format!("refused by the peer: {why}"),
+                    Ended::Broken(why) | Ended::Offended(_, why) => why,
+                }
             }
-            Err(failure) => failure,
+            Err(why) => why,
         };
-        if failure != told {
-            tracing::warn!(node = %to.node, addr = to.addr, failure, "not connected");
-            told = failure;
+        if !is_missed && clock::now().since(reached) >= MISSED_AFTER {
+            tracing::warn!(%node, addr, why, "a peer is out of reach");
+            is_missed = true;
         }
         // Else everybody who lost this peer at one instant comes back at one instant.
         let share = 512 + (crate::boot::entropy() % 512) as u32;
@@ -190,7 +144,7 @@ async fn keep(mut search: Search, me: Hello, peers: Peers, inbox: mpsc::Sender<I
     }
 }
 
-async fn connect(address: &str, node: NodeId, me: &Hello) -> Result<Link, String> {
+async fn connect(address: &str, node: NodeId, me: &Endpoint) -> Result<Link, String> {
     let stream = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address))
         .await
         .map_err(|_| format!("no connection within {CONNECT_TIMEOUT:?}"))?

@@ -6,7 +6,8 @@
 //! member spoke from holds against what others say for `SEEN_FOR`; configured addresses are
 //! resolved again and again and hold only where nothing better is known.
 //!
-//! A datagram of another cluster, role, datacenter or major version is counted and dropped.
+//! A datagram of another cluster, role, datacenter or major version is counted and dropped. Nothing
+//! proves who sent one, so only nodes without an identity have them.
 
 use std::collections::HashMap;
 use std::io;
@@ -19,7 +20,7 @@ use hyperscale_core::bounded::BoundedVec;
 use hyperscale_core::ids::{ClusterId, NodeId};
 use hyperscale_core::input::Input;
 use hyperscale_core::limits::{DATAGRAM_MAX, MEMBERS_MAX, SWIM_UPDATES_MAX};
-use hyperscale_core::membership::{Kind, MemberRole, Message};
+use hyperscale_core::membership::{Kind, Message};
 use hyperscale_core::wire::frame::{FrameReader, HEADER_LEN, encode_frame};
 use hyperscale_core::wire::{self, codec};
 use serde::{Deserialize, Serialize};
@@ -27,8 +28,10 @@ use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use super::greeting::{GreetingError, Hello, RoleName};
+use super::greeting::{GreetingError, Hello};
+use super::speech;
 use super::tcp::Dial;
+use crate::trust::RoleName;
 
 const CLASS_DATAGRAM: u8 = 2;
 /// Addresses of one datagram.
@@ -72,13 +75,13 @@ struct Shared {
 
 /// A node's socket for datagrams; clones share it.
 #[derive(Clone, Debug)]
-pub struct Datagrams {
+pub(super) struct Datagrams {
     shared: Arc<Shared>,
 }
 
 /// Receives until it is dropped.
 #[derive(Debug)]
-pub struct Receiver(Vec<JoinHandle<()>>);
+pub(super) struct Receiver(Vec<JoinHandle<()>>);
 
 impl Drop for Receiver {
     fn drop(&mut self) {
@@ -92,7 +95,7 @@ impl Datagrams {
     ///
     /// # Errors
     /// When the address cannot be bound (`AddrInUse` when the port is taken).
-    pub async fn bind(
+    pub(super) async fn bind(
         addr: SocketAddr,
         me: Hello,
         peers: Vec<Dial>,
@@ -104,19 +107,6 @@ impl Datagrams {
         let receiving = tokio::spawn(receive(Arc::clone(&shared), inbox));
         let resolving = tokio::spawn(resolve(Arc::clone(&shared), peers));
         Ok((Self { shared }, Receiver(vec![receiving, resolving])))
-    }
-
-    /// Where it receives.
-    ///
-    /// # Errors
-    /// What the system says.
-    pub fn addr(&self) -> io::Result<SocketAddr> {
-        self.shared.socket.local_addr()
-    }
-
-    /// Datagrams that were dropped on arrival.
-    pub fn dropped(&self) -> u64 {
-        self.shared.dropped.load(Ordering::Relaxed)
     }
 
     /// Sends to a member whose address is known; whether it left.
@@ -179,7 +169,7 @@ impl Shared {
             let (theirs, ours) = (theirs.clone(), ours.clone());
             return Err(GreetingError::Environment { theirs, ours });
         }
-        let (theirs, ours) = (name(datagram.msg.sender.role), self.me.role);
+        let (theirs, ours) = (speech::role(datagram.msg.sender.role), self.me.role);
         if (theirs == RoleName::Gate) != (ours == RoleName::Gate) {
             return Err(GreetingError::Role { theirs, ours });
         }
@@ -258,14 +248,6 @@ async fn resolve(shared: Arc<Shared>, peers: Vec<Dial>) {
             }
         }
         tokio::time::sleep(RESOLVE_EVERY).await;
-    }
-}
-
-fn name(role: MemberRole) -> RoleName {
-    match role {
-        MemberRole::Gate => RoleName::Gate,
-        MemberRole::Manager => RoleName::Manager,
-        MemberRole::Worker => RoleName::Worker,
     }
 }
 

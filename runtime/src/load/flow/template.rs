@@ -28,7 +28,7 @@ use super::link::{self, Found, LinkError};
 use crate::load::grpc::Method;
 use crate::load::http::response::lists;
 use crate::load::http::target::Target;
-pub(in crate::load) use error::TemplateError;
+pub(in crate::load) use error::{FILLED_BYTES_MAX, TemplateError};
 pub(in crate::load) use escape::append_encoded;
 pub(in crate::load) use escape::append_json;
 pub(in crate::load) use escape::append_percent;
@@ -271,6 +271,9 @@ impl RequestTemplate {
             }
             value.clear();
             fill(&patch.hole, value);
+            if out.len() + value.len() > FILLED_BYTES_MAX {
+                return Err(TemplateError::TooLarge);
+            }
             match patch.context {
                 Context::Raw => out.extend_from_slice(value),
                 Context::Json => append_json(out, value),

@@ -10,6 +10,9 @@ pub enum TargetError {
     /// Not `http[s]://host[:port][/prefix]`.
     #[error("`{0}` is not a base URL: expected http[s]://host[:port][/prefix]")]
     Syntax(String),
+    /// The cluster sends no load there.
+    #[error("{0}")]
+    Denied(String),
     /// The name has no address.
     #[error("cannot resolve `{host}`: {reason}")]
     Resolve {

@@ -45,7 +45,8 @@ enum End {
 /// Executes one run from `Start` to `Ended`.
 pub(in crate::load) async fn run(start: Start, events: mpsc::Sender<Input>) {
     let _fuse = Fuse;
-    let Start { run: id, slice, demo, mut control, room, caps, files, sources } = start;
+    let Start { run: id, mut slice, demo, mut control, room, caps, files, sources } = start;
+    slice.http.targets.exempt = demo;
     let all = slice.max_rps.unwrap_or(0).saturating_mul(1_000_000);
     let part = slice.max_rps_micro.map(|own| caps.part(id.shard.job, (own, all)));
     let base_url = demo.map_or_else(|| slice.base_url.clone(), |shop| format!("http://{shop}"));

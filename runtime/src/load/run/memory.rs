@@ -15,7 +15,7 @@ use hyperscale_core::plan::{
 use super::Run;
 use crate::clock::now_ns;
 use crate::load::flow::cookies::Jar;
-use crate::load::flow::template::{Hole, append_decimal, append_json};
+use crate::load::flow::template::{FILLED_BYTES_MAX, Hole, append_decimal, append_json};
 use crate::load::flow::{Captured, FlowRequest, function};
 use crate::load::http::response::ResponseParser;
 
@@ -269,7 +269,9 @@ impl Recalls for Recall<'_> {
             self.memory.asked[usize::from(slot)] = self.memory.asked[usize::from(of)].clone();
         }
         let Some(kept) = self.memory.captured.get_mut(usize::from(slot)) else { return };
-        kept.set(value);
+        let is_too_long =
+            matches!(&value, Value::Text(of) | Value::Json(of) if of.len() > FILLED_BYTES_MAX);
+        kept.set(if is_too_long { Value::Unknown } else { value });
     }
 
     fn fill(&self, text: &Template) -> Value {
@@ -297,7 +299,7 @@ impl Recalls for Recall<'_> {
                     }
                 };
             }
-            if !self.append(&hole, &mut filled) {
+            if !self.append(&hole, &mut filled) || filled.len() > FILLED_BYTES_MAX {
                 return Value::Unknown;
             }
         }

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{OptionFuture, join, join_all};
-use hyperscale_core::plan::{Http, Way};
+use hyperscale_core::plan::{Http, Lookup, Way};
 use tokio::time::timeout;
 
 use super::Run;
@@ -37,15 +37,18 @@ struct Found {
 }
 
 /// The ways to all hosts. Where one has no address, requests to it fail and no others; without that
-/// of the base URL nothing would be measured.
+/// of the base URL nothing would be measured. A host that the cluster denies refuses the run.
 pub(super) async fn routes(flow: &Flow, http: &Http) -> Result<Vec<Rc<Route>>, String> {
     let sites = &flow.sites;
     let mut all = sites.all().iter();
     let own = all.next().map(|site| found(site, http));
     let others = join_all(all.map(|site| timeout(RESOLVED_WITHIN, found(site, http))));
     let (own, others) = join(OptionFuture::from(own), others).await;
-    let others =
-        others.into_iter().map(|found| found.ok().and_then(Result::ok).unwrap_or_default());
+    let others = others.into_iter().map(|found| match found {
+        Ok(Err(TargetError::Denied(why))) => Err(why),
+        found => Ok(found.ok().and_then(Result::ok).unwrap_or_default()),
+    });
+    let others = others.collect::<Result<Vec<_>, _>>()?;
     let own = own.transpose().map_err(|error| error.to_string())?;
     let mut routes = Vec::new();
     for (place, (site, found)) in sites.all().iter().zip(own.into_iter().chain(others)).enumerate()
@@ -98,12 +101,17 @@ pub(super) async fn renew(run: Rc<Run>) {
 
 async fn found(site: &Target, http: &Http) -> Result<Found, TargetError> {
     let names = &http.names;
+    let allowed = |of: &Target, port, lookup| {
+        http.targets.check(&of.host, port, lookup).map_err(TargetError::Denied)
+    };
     match names.own(&site.host, site.port) {
         Some(Way::Socket(path)) => {
+            allowed(site, site.port, Lookup::Socket)?;
             return Ok(Found { socket: Some(path.into()), ..Found::default() });
         }
         Some(Way::Address(ip, port)) => {
             let address = SocketAddr::new(*ip, port.unwrap_or(site.port));
+            allowed(site, address.port(), Lookup::Given(*ip))?;
             return Ok(Found { addresses: (vec![address], 1), ..Found::default() });
         }
         None => {}
@@ -121,6 +129,11 @@ async fn found(site: &Target, http: &Http) -> Result<Found, TargetError> {
     if all.is_empty() {
         let reason = "it has no address that the plan's `dns.policy` allows".to_owned();
         return Err(TargetError::Resolve { host: asked.host.clone(), reason });
+    }
+    // Connections go to what is judged here and nowhere else, so a name cannot change in between.
+    all.iter().try_for_each(|ip| allowed(asked, asked.port, Lookup::Resolved(*ip)))?;
+    if proxy.is_some() {
+        allowed(site, site.port, Lookup::Hidden)?;
     }
     let all = all.into_iter().map(|ip| SocketAddr::new(ip, asked.port)).collect();
     Ok(Found { addresses: (all, equal), socket: None, is_proxy: proxy.is_some() })

@@ -1,12 +1,16 @@
 use hyperscale_core::ids::{BootId, ClusterId, DiskId};
+use hyperscale_core::input::Input;
 use hyperscale_core::wire::frame::{FrameReader, encode_frame_of};
 use hyperscale_core::wire::version::{Features, VERSION, say};
 use hyperscale_core::wire::{Capacity, Message, codec};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 
 use super::*;
 use crate::discovery::fake::Server;
-use crate::transport::RoleName;
+use crate::transport::{Hello, Peers, Wiring};
+use crate::trust::RoleName;
 
 fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
     Hello {
@@ -34,6 +38,20 @@ fn end(node: u64) -> End {
     End { peers: Peers::new(NodeId::new(node)), inbox, inputs }
 }
 
+impl End {
+    fn is(&self, hello: Hello) -> Endpoint {
+        Endpoint { hello, identity: None, peers: self.peers.clone(), inbox: self.inbox.clone() }
+    }
+}
+
+async fn listen(addr: &str, me: Endpoint) -> std::io::Result<Wiring> {
+    Wiring::open(me, Some(addr.parse().unwrap()), &[]).await
+}
+
+fn dial(to: Dial, me: Endpoint) -> JoinHandle<()> {
+    tokio::spawn(keep(Search::new(to, me.hello.node, Names::system()), me))
+}
+
 async fn within<T>(future: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(10), future).await.expect("in time")
 }
@@ -58,28 +76,23 @@ async fn delivered(from: &Peers, to: NodeId, msg: Box<Message>, at: &mut End) ->
 
 #[tokio::test]
 async fn messages_go_both_ways_and_survive_a_restarted_listener() {
-    let (mut manager, mut worker) = (end(10), end(20));
+    let (mut manager, mut peer) = (end(10), end(20));
     let me = hello(1, RoleName::Manager, 10);
-    let listener = listen("127.0.0.1:0", me.clone(), manager.peers.clone(), manager.inbox.clone())
-        .await
-        .unwrap();
-    let addr = listener.addr().to_string();
+    let listener = listen("127.0.0.1:0", manager.is(me.clone())).await.unwrap();
+    let addr = listener.addr().unwrap().to_string();
     let task = dial(
         Dial { node: NodeId::new(10), addr: addr.clone() },
-        hello(1, RoleName::Worker, 20),
-        worker.peers.clone(),
-        worker.inbox.clone(),
+        peer.is(hello(1, RoleName::Manager, 20)),
     );
-    let up = delivered(&worker.peers, NodeId::new(10), capacity(1), &mut manager).await;
+    let up = delivered(&peer.peers, NodeId::new(10), capacity(1), &mut manager).await;
     assert_eq!(up, Input::Received { from: NodeId::new(20), msg: capacity(1) });
-    let down = delivered(&manager.peers, NodeId::new(20), capacity(2), &mut worker).await;
+    let down = delivered(&manager.peers, NodeId::new(20), capacity(2), &mut peer).await;
     assert_eq!(down, Input::Received { from: NodeId::new(10), msg: capacity(2) });
 
     drop(listener);
     let again = within(async {
         loop {
-            let bound =
-                listen(&addr, me.clone(), manager.peers.clone(), manager.inbox.clone()).await;
+            let bound = listen(&addr, manager.is(me.clone())).await;
             if let Ok(listener) = bound {
                 return listener;
             }
@@ -87,7 +100,7 @@ async fn messages_go_both_ways_and_survive_a_restarted_listener() {
         }
     })
     .await;
-    let up = delivered(&worker.peers, NodeId::new(10), capacity(3), &mut manager).await;
+    let up = delivered(&peer.peers, NodeId::new(10), capacity(3), &mut manager).await;
     assert!(matches!(up, Input::Received { .. }));
     task.abort();
     drop(again);
@@ -97,41 +110,41 @@ async fn messages_go_both_ways_and_survive_a_restarted_listener() {
 async fn compatible_only() {
     let mut manager = end(10);
     let me = hello(1, RoleName::Manager, 10);
-    let listener =
-        listen("127.0.0.1:0", me, manager.peers.clone(), manager.inbox.clone()).await.unwrap();
-    let to = Dial { node: NodeId::new(10), addr: listener.addr().to_string() };
-    let refused = connect(&to.addr, to.node, &hello(2, RoleName::Worker, 20)).await.unwrap_err();
+    let listener = listen("127.0.0.1:0", manager.is(me)).await.unwrap();
+    let to = Dial { node: NodeId::new(10), addr: listener.addr().unwrap().to_string() };
+    let refused =
+        connect(&to.addr, to.node, &end(20).is(hello(2, RoleName::Manager, 20))).await.unwrap_err();
     assert!(refused.contains("c1") && refused.contains("c2"), "{refused}");
-    let prod = Hello { environment: "prod".to_owned(), ..hello(1, RoleName::Worker, 20) };
-    let refused = connect(&to.addr, to.node, &prod).await.unwrap_err();
+    let prod = Hello { environment: "prod".to_owned(), ..hello(1, RoleName::Manager, 20) };
+    let refused = connect(&to.addr, to.node, &end(20).is(prod)).await.unwrap_err();
     assert!(refused.contains("default") && refused.contains("prod"), "{refused}");
     assert!(manager.inputs.try_recv().is_err());
 }
 
 /// Listens as a manager at an address, on a port that is the same for all.
-async fn manager_at(address: &str, node: u64, end: &End) -> Listener {
+async fn manager_at(address: &str, node: u64, end: &End) -> Wiring {
     let me = hello(1, RoleName::Manager, node);
-    listen(address, me, end.peers.clone(), end.inbox.clone()).await.unwrap()
+    listen(address, end.is(me)).await.unwrap()
 }
 
 #[tokio::test]
 async fn peers_behind_one_name_are_found_by_their_numbers_wherever_they_move() {
     let dns = Server::start(60).await;
     let mut managers = [end(10), end(11)];
-    let mut worker = end(20);
+    let mut peer = end(20);
     let first = manager_at("127.0.0.1:0", 10, &managers[0]).await;
-    let port = first.addr().port();
+    let port = first.addr().unwrap().port();
     let second = manager_at(&format!("127.0.0.2:{port}"), 11, &managers[1]).await;
     dns.set_a("managers.test", &[1, 2]);
     let addr = format!("dns://managers.test.:{port}");
     let tasks = [10, 11].map(|node| {
         let to = Dial { node: NodeId::new(node), addr: addr.clone() };
         let search = Search::new(to, NodeId::new(20), Names::asking(dns.addr));
-        let me = hello(1, RoleName::Worker, 20);
-        tokio::spawn(keep(search, me, worker.peers.clone(), worker.inbox.clone()))
+        let me = hello(1, RoleName::Manager, 20);
+        tokio::spawn(keep(search, peer.is(me)))
     });
     for (place, node) in [10, 11].into_iter().enumerate() {
-        let up = delivered(&worker.peers, NodeId::new(node), capacity(1), &mut managers[place]);
+        let up = delivered(&peer.peers, NodeId::new(node), capacity(1), &mut managers[place]);
         assert!(matches!(up.await, Input::Received { from, .. } if from == NodeId::new(20)));
     }
     // Everything goes down and comes back at other addresses.
@@ -140,10 +153,10 @@ async fn peers_behind_one_name_are_found_by_their_numbers_wherever_they_move() {
     let _second = manager_at(&format!("127.0.0.4:{port}"), 10, &managers[0]).await;
     dns.set_a("managers.test", &[3, 4]);
     for (place, node) in [10, 11].into_iter().enumerate() {
-        let up = delivered(&worker.peers, NodeId::new(node), capacity(7), &mut managers[place]);
+        let up = delivered(&peer.peers, NodeId::new(node), capacity(7), &mut managers[place]);
         assert!(matches!(up.await, Input::Received { msg, .. } if msg == capacity(7)));
         let to = NodeId::new(20);
-        let down = delivered(&managers[place].peers, to, capacity(8), &mut worker).await;
+        let down = delivered(&managers[place].peers, to, capacity(8), &mut peer).await;
         assert!(matches!(down, Input::Received { from, .. } if from == NodeId::new(node)));
     }
     tasks.iter().for_each(JoinHandle::abort);
@@ -153,7 +166,7 @@ async fn peers_behind_one_name_are_found_by_their_numbers_wherever_they_move() {
 async fn a_target_that_is_none_says_so() {
     let to = Dial { node: NodeId::new(10), addr: "http://gate".to_owned() };
     let mut search = Search::new(to, NodeId::new(20), Names::system());
-    let failure = search.connect(&hello(1, RoleName::Worker, 20)).await.unwrap_err();
+    let failure = search.connect(&end(20).is(hello(1, RoleName::Manager, 20))).await.unwrap_err();
     assert!(failure.contains("srv://"), "{failure}");
 }
 
@@ -161,7 +174,7 @@ async fn a_target_that_is_none_says_so() {
 /// read.
 async fn by_hand(to: std::net::SocketAddr, minor: u16, node: u64) -> TcpStream {
     let mut stream = TcpStream::connect(to).await.unwrap();
-    let hello = crate::transport::greeting::Greeting::Hello(hello(1, RoleName::Worker, node));
+    let hello = crate::transport::greeting::Greeting::Hello(hello(1, RoleName::Manager, node));
     let mut payload = codec::encode(&hello, 1 << 16).unwrap();
     payload.extend(vec![9; usize::from(minor > VERSION.minor)]);
     let mut bytes = Vec::new();
@@ -182,10 +195,9 @@ async fn write_frame(stream: &mut TcpStream, minor: u16, payload: &[u8]) {
 async fn an_unknown_kind_of_a_newer_minor_is_counted_and_ends_nothing() {
     let mut manager = end(10);
     let me = hello(1, RoleName::Manager, 10);
-    let listener =
-        listen("127.0.0.1:0", me, manager.peers.clone(), manager.inbox.clone()).await.unwrap();
+    let listener = listen("127.0.0.1:0", manager.is(me)).await.unwrap();
     let newer = VERSION.minor + 1;
-    let mut stream = by_hand(listener.addr(), newer, 20).await;
+    let mut stream = by_hand(listener.addr().unwrap(), newer, 20).await;
     write_frame(&mut stream, newer, &[200, 1, 2, 3]).await;
     let payload = codec::encode(&*capacity(4), 1 << 16).unwrap();
     write_frame(&mut stream, VERSION.minor, &payload).await;
@@ -203,9 +215,8 @@ async fn an_unknown_kind_of_a_newer_minor_is_counted_and_ends_nothing() {
 async fn an_older_peer_is_talked_to_in_its_own_form() {
     let mut manager = end(10);
     let me = hello(1, RoleName::Manager, 10);
-    let listener =
-        listen("127.0.0.1:0", me, manager.peers.clone(), manager.inbox.clone()).await.unwrap();
-    let mut stream = by_hand(listener.addr(), 0, 20).await;
+    let listener = listen("127.0.0.1:0", manager.is(me)).await.unwrap();
+    let mut stream = by_hand(listener.addr().unwrap(), 0, 20).await;
     let payload = say(&capacity(4), 0, 1 << 16).unwrap().payload;
     write_frame(&mut stream, 0, &payload).await;
     assert!(matches!(within(manager.inputs.recv()).await, Some(Input::Received { .. })));
@@ -228,9 +239,8 @@ async fn an_older_peer_is_talked_to_in_its_own_form() {
 async fn another_major_is_refused_with_both_versions() {
     let mut manager = end(10);
     let me = hello(1, RoleName::Manager, 10);
-    let listener =
-        listen("127.0.0.1:0", me, manager.peers.clone(), manager.inbox.clone()).await.unwrap();
-    let mut stream = TcpStream::connect(listener.addr()).await.unwrap();
+    let listener = listen("127.0.0.1:0", manager.is(me)).await.unwrap();
+    let mut stream = TcpStream::connect(listener.addr().unwrap()).await.unwrap();
     let mut bytes = Vec::new();
     encode_frame_of(0, 0, b"", &mut bytes).unwrap();
     bytes[4] = 2;
@@ -247,9 +257,8 @@ async fn another_major_is_refused_with_both_versions() {
 async fn a_gigabyte_length_prefix_closes_the_connection() {
     let mut manager = end(10);
     let me = hello(1, RoleName::Manager, 10);
-    let listener =
-        listen("127.0.0.1:0", me, manager.peers.clone(), manager.inbox.clone()).await.unwrap();
-    let mut stream = TcpStream::connect(listener.addr()).await.unwrap();
+    let listener = listen("127.0.0.1:0", manager.is(me)).await.unwrap();
+    let mut stream = TcpStream::connect(listener.addr().unwrap()).await.unwrap();
     let mut header = b"HYS1".to_vec();
     header.extend([1, 0, 0, 0, 1, 0]);
     header.extend((1u32 << 30).to_le_bytes());
@@ -266,14 +275,13 @@ async fn two_managers_that_dial_each_other_keep_both_connections() {
     let hellos = [10, 11].map(|node| hello(1, RoleName::Manager, node));
     let mut listeners = Vec::new();
     for (end, me) in ends.iter().zip(&hellos) {
-        let (peers, inbox) = (end.peers.clone(), end.inbox.clone());
-        listeners.push(listen("127.0.0.1:0", me.clone(), peers, inbox).await.unwrap());
+        listeners.push(listen("127.0.0.1:0", end.is(me.clone())).await.unwrap());
     }
     let tasks = [(0, 1), (1, 0)].map(|(from, to)| {
         let end: &End = &ends[from];
-        let addr = listeners[to].addr().to_string();
+        let addr = listeners[to].addr().unwrap().to_string();
         let to = Dial { node: hellos[to].node, addr };
-        dial(to, hellos[from].clone(), end.peers.clone(), end.inbox.clone())
+        dial(to, end.is(hellos[from].clone()))
     });
     let [a, b] = &mut ends;
     for n in 1..=50 {

@@ -2,6 +2,8 @@ use hyperscale_core::ids::{BootId, DiskId};
 use hyperscale_core::membership::{Standing, Update};
 use hyperscale_core::wire::version::Features;
 
+use hyperscale_core::membership::MemberRole;
+
 use super::*;
 
 const WAIT: Duration = Duration::from_secs(20);
@@ -62,7 +64,7 @@ impl Bound {
     }
 
     fn addr(&self) -> SocketAddr {
-        self.datagrams.addr().expect("an address")
+        self.datagrams.shared.socket.local_addr().expect("an address")
     }
 
     async fn sent(&self, to: u64, msg: &Message) {
@@ -118,7 +120,7 @@ async fn strangers_are_counted_and_dropped() {
     worker.sent(1, &message(MemberRole::Worker, 3, &[])).await;
     assert_eq!(manager.heard().await.0, NodeId::new(3));
     let dropped = async {
-        while manager.datagrams.dropped() < 3 {
+        while manager.datagrams.shared.dropped.load(Ordering::Relaxed) < 3 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };

@@ -2,6 +2,10 @@
 
 use crate::load::flow::link::LinkError;
 
+/// Bytes of a text once its holes are filled. Every VU has its own, and a few lines of a plan can
+/// repeat a response hundreds of times, or double a value in a loop.
+pub(in crate::load) const FILLED_BYTES_MAX: usize = 16 << 20;
+
 /// Why a request cannot be built or rendered. Nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::load) enum TemplateError {
@@ -40,6 +44,9 @@ pub(in crate::load) enum TemplateError {
     /// A value is none that its message takes.
     #[error("{0}, so it was not sent")]
     Message(String),
+    /// Its values make it too long.
+    #[error("filled in, it has more than {} MiB, and was not sent", FILLED_BYTES_MAX >> 20)]
+    TooLarge,
     /// The header is computed by the engine.
     #[error("header `{0}` is set by the engine and cannot be set by a plan")]
     HeaderReserved(String),
