@@ -11,6 +11,10 @@ use hyperscale_core::bounded::{BoundedString, BoundedVec};
 use hyperscale_core::consensus::{
     self, Chunk, Entry, Member, Membership, Origin, Payload, Position, SnapshotMetadata,
 };
+use hyperscale_core::directory::{
+    Address, Amendment, Machine, Name, Policy, Scope, Service, Step, Tier, Token,
+};
+use hyperscale_core::gate::GateCommand;
 use hyperscale_core::ids::{
     BootId, DiskId, Fence, FileHash, GroupId, JobId, LogIndex, NodeId, PartId, PartIx, RunId,
     ShardId, ShardIx, Term, WorkflowIx,
@@ -27,6 +31,7 @@ use hyperscale_core::report::{
     Loss, LossKind, PartResult, Turn, WorkflowResult, WorkflowStatus, WorkflowView,
 };
 use hyperscale_core::stats::{Lived, Recorder, StepTotals, Totals};
+use hyperscale_core::time::WallTime;
 use hyperscale_core::wire::frame::{FRAME_MAX, encode_frame};
 use hyperscale_core::wire::{
     Begin, CancelPart, Capacity, Claim, Confirm, Defer, FileMessage, Final, Heartbeat, Message,
@@ -581,6 +586,39 @@ fn records_have_their_golden_bytes() {
         corpus("journal_decode", "snapshot", &[&[0xff], &whole[..]].concat());
         corpus("journal_decode", "torn", &[&[0x0f], &segment[..segment.len() - 3]].concat());
     }
+}
+
+#[test]
+fn amendments_have_their_golden_bytes() {
+    let (name, node) = (Name::truncated("m"), NodeId::new(4));
+    let address = Address { host: BoundedString::truncated("h"), port: 7400 };
+    let machine = Machine::new(name.clone(), Name::truncated("dc"), address.clone(), true);
+    let (tenant, expires) = (Some(name.clone()), Some(WallTime::from_millis(9)));
+    let token = Token { hash: [2; 32], scope: Scope::Admin, tenant: tenant.clone(), expires };
+    let mut policy = Policy { max_jobs: Some(3), ..Policy::default() };
+    policy.targets.deny.push("*:22".parse().unwrap()).unwrap();
+    let amendments = [
+        Amendment::Join(machine, [1; 32]),
+        Amendment::Move(node, address),
+        Amendment::Serve(name.clone(), Service::Leaving),
+        Amendment::Grant(name.clone(), token),
+        Amendment::Revoke(name),
+        Amendment::Restrict(tenant, policy),
+        Amendment::Steer(LogIndex::new(8), node, Step::Retire(Tier::Managers)),
+    ];
+    let mut lines = String::new();
+    for amendment in amendments {
+        let payload = Payload::Command(GateCommand::Amend(Box::new(amendment)));
+        let record = Record::Gate(Entry { payload, ..entry(2) });
+        let bytes = codec::encode(&record, FRAME_MAX).unwrap();
+        assert_eq!(codec::decode::<Record>(&bytes).unwrap(), record);
+        writeln!(lines, "{}", hex(&bytes)).unwrap();
+    }
+    let path = root().join("tests/it/golden/amendments.txt");
+    if bless() {
+        fs::write(&path, &lines).unwrap();
+    }
+    assert_eq!(lines, fs::read_to_string(&path).unwrap());
 }
 
 proptest! {

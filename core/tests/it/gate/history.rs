@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hyperscale_core::bounded::{BoundedMap, BoundedString, BoundedVec};
+use hyperscale_core::directory::Directory;
 use hyperscale_core::gate::models::{
     CancelCause, Candidate, Choice, Decision, Exclusion, Job, PartEnd, Retention, Session,
 };
@@ -321,16 +322,19 @@ fn the_largest_ledger_fits_into_a_snapshot() {
     assert!(whole > GATE_LEDGER_MAX * 3 / 4, "{whole} bytes are not the worst case");
 }
 
+type Forgotten = (JobId, Option<StoredFile>, String, Option<LogIndex>);
+
 /// A ledger as versions wrote it that bounded the history by jobs alone.
 #[derive(Serialize, Deserialize)]
 struct Stored {
     jobs: BoundedMap<JobId, Job, { JOBS_LIVE_MAX + JOB_HISTORY_MAX }>,
     history: BoundedMap<LogIndex, JobId, JOB_HISTORY_MAX>,
-    forgotten: BoundedMap<LogIndex, (JobId, Option<StoredFile>), JOBS_FORGOTTEN_MAX>,
+    forgotten: BoundedMap<LogIndex, Forgotten, JOBS_FORGOTTEN_MAX>,
     retention: Retention,
     keys: BoundedMap<String, Key, KEYS_MAX>,
     aged: (JobId, std::time::Duration),
     sessions: BoundedMap<NodeId, Session, SESSIONS_MAX>,
+    directory: Directory,
 }
 
 fn stored(ledger: &GateLedger) -> Stored {

@@ -200,7 +200,7 @@ impl Story {
         for node in &nodes {
             let group = cluster.group(*node);
             assert_eq!(group.committed(), cluster.group(leader).committed(), "n{node} lags");
-            let chain = |of: &Group<ManagerCommand>| of.snapshot().1.chain;
+            let chain = |of: &Group<ManagerCommand>| (of.last(), of.chain(of.last()));
             assert_eq!(chain(group), chain(cluster.group(leader)), "n{node} differs");
             let life = cluster.hosts[node].life.as_ref().unwrap();
             let first = cluster.hosts[&leader].life.as_ref().unwrap();
