@@ -7,6 +7,8 @@ use std::process::{Command, Output};
 
 use hyperscale_core::wire::frame::MAGIC;
 
+use crate::harness::program;
+
 fn run(binary: &str, args: &[&str]) -> (i32, String) {
     let Output { status, stderr, .. } = Command::new(binary).args(args).output().unwrap();
     let text = String::from_utf8_lossy(&stderr).into_owned();
@@ -18,7 +20,7 @@ fn validate(plan: &str) -> (i32, String) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("plan.yaml");
     fs::write(&path, plan).unwrap();
-    run(env!("CARGO_BIN_EXE_hyperscale"), &["validate", path.to_str().unwrap()])
+    run(program(), &["validate", path.to_str().unwrap()])
 }
 
 /// A plan with these workflow options, and this text before them.
@@ -64,7 +66,7 @@ fn a_port_in_use_and_a_truncated_journal_are_refused() {
     };
     let port = taken.local_addr().unwrap().port();
     fs::write(&config, text(port)).unwrap();
-    let manager = env!("CARGO_BIN_EXE_hyperscale");
+    let manager = program();
     let (code, message) = run(manager, &["manager", "--config", config.to_str().unwrap()]);
     assert_eq!(code, 104, "{message}");
     assert!(message.contains(&port.to_string()), "{message}");
@@ -93,7 +95,7 @@ fn a_node_with_peers_and_no_state_says_how_it_is_formed() {
     );
     fs::write(&config, text).unwrap();
     let path = config.to_str().unwrap();
-    let (code, message) = run(env!("CARGO_BIN_EXE_hyperscale"), &["manager", "--config", path]);
+    let (code, message) = run(program(), &["manager", "--config", path]);
     assert_eq!(code, 104, "{message}");
     for how in ["init", "join", "replace --disk OLD"] {
         let command = format!("hyperscale cluster {how} --config {path}");
@@ -116,12 +118,7 @@ fn no_group_is_founded_beside_a_peer_that_runs() {
         let (mut stream, _) = peer.accept().unwrap();
         stream.write_all(&MAGIC).and_then(|()| std::io::copy(&mut stream, &mut std::io::sink()))
     });
-    let form = |how| {
-        run(
-            env!("CARGO_BIN_EXE_hyperscale"),
-            &["cluster", how, "--config", config.to_str().unwrap()],
-        )
-    };
+    let form = |how| run(program(), &["cluster", how, "--config", config.to_str().unwrap()]);
     let (code, message) = form("init");
     assert!(code == 104 && message.contains("peer n3 runs"), "{message}");
     assert_eq!(form("join").0, 0);

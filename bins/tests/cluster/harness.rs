@@ -1,9 +1,19 @@
 //! What every cluster test needs: ports, waits with limits, numbers out of a summary.
 
 use std::net::{IpAddr, TcpListener};
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
+use std::{env, fs};
 
 use serde_json::Value;
+
+/// The program under test: that of this build, unless `HYPERSCALE_BIN` names another.
+pub(crate) fn program() -> &'static str {
+    static NAMED: LazyLock<Option<String>> = LazyLock::new(|| env::var("HYPERSCALE_BIN").ok());
+    NAMED.as_deref().unwrap_or(env!("CARGO_BIN_EXE_hyperscale"))
+}
 
 /// A port of this address on which nobody listens at the moment.
 pub(crate) fn free_port_of(addr: IpAddr) -> u16 {
@@ -37,4 +47,24 @@ pub(crate) fn declared(result: &Value, kind: &str) -> u64 {
         .filter(|loss| loss["kind"] == kind)
         .map(|loss| loss["items"].as_u64().unwrap())
         .fold(0, u64::saturating_add)
+}
+
+/// A small file system of its own.
+pub(crate) struct Small(pub(crate) PathBuf);
+
+impl Small {
+    /// `None` without root.
+    pub(crate) fn at(dir: PathBuf, megabytes: u32) -> Option<Self> {
+        fs::create_dir_all(&dir).unwrap();
+        let size = format!("size={megabytes}m");
+        let mounted =
+            Command::new("mount").args(["-t", "tmpfs", "-o", &size, "small"]).arg(&dir).output();
+        mounted.ok()?.status.success().then(|| Self(dir))
+    }
+}
+
+impl Drop for Small {
+    fn drop(&mut self) {
+        let _ = Command::new("umount").arg("-l").arg(&self.0).output();
+    }
 }

@@ -8,6 +8,7 @@
 
 mod api;
 mod files;
+mod fleet;
 mod harness;
 mod network;
 mod real;
@@ -16,5 +17,7 @@ mod target;
 mod bad_input;
 mod command_line;
 mod nginx;
+mod reload;
 mod scenarios;
+mod served;
 mod wear;

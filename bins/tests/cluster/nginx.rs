@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::harness::{counter, free_port_of, until};
+use crate::harness::{counter, free_port_of, program, until};
 
 struct Nginx {
     child: Child,
@@ -83,7 +83,7 @@ fn run(plan: &str) -> Value {
     let dir = tempfile::tempdir().unwrap();
     let (path, summary) = (dir.path().join("plan.yaml"), dir.path().join("summary.json"));
     fs::write(&path, plan).unwrap();
-    let status = Command::new(env!("CARGO_BIN_EXE_hyperscale"))
+    let status = Command::new(program())
         .args(["run", "-q", path.to_str().unwrap(), "--summary-export"])
         .arg(&summary)
         .status()
@@ -146,7 +146,7 @@ fn over_http_2_nothing_is_lost_when_connections_end() {
 /// What `bench` prints for nginx over TLS, and how many requests nginx served for it.
 fn benched(nginx: &Nginx, host: &str, flags: &[&str]) -> (String, u64) {
     let before = nginx.requests();
-    let output = Command::new(env!("CARGO_BIN_EXE_hyperscale"))
+    let output = Command::new(program())
         .args(["bench", "--quiet", "--summary", "full", "-n", "100", "-c", "4"])
         .args(flags)
         .arg(format!("https://{host}:{}/", nginx.tls_port))

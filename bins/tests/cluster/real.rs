@@ -22,11 +22,9 @@ use tokio::runtime::Runtime;
 
 use crate::api::{self, Api};
 use crate::files::{self, Places};
-use crate::harness::{free_port_of, until};
+use crate::harness::{free_port_of, program, until};
 use crate::network::Network;
 use crate::target::Target;
-
-const CLI: &str = env!("CARGO_BIN_EXE_hyperscale");
 
 /// Lines of output as they came.
 pub(crate) type Lines = Arc<Mutex<Vec<(Duration, String)>>>;
@@ -111,7 +109,7 @@ impl Real {
 
     /// Writes the first record of a node that does not run.
     fn founded(&self, node: Node, how: &[&str]) -> Found {
-        let mut command = Command::new(CLI);
+        let mut command = Command::new(program());
         command.arg("cluster").args(how).arg("--config").arg(self.file(node, "toml"));
         let output = command.output().unwrap();
         ensure(output.status.success(), || format!("cluster {how:?} of {node}: {output:?}"))
@@ -119,7 +117,7 @@ impl Real {
 
     /// The disk that a node's journal names.
     fn disk(&self, node: Node) -> Option<String> {
-        let mut command = Command::new(CLI);
+        let mut command = Command::new(program());
         command.args(["cluster", "show", "--config"]).arg(self.file(node, "toml"));
         let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
         let (_, after) = text.lines().next()?.split_once(", disk ")?;
@@ -130,7 +128,7 @@ impl Real {
     fn is_whole(&self, group: Group) -> bool {
         let members = self.topology.members(group);
         let votes = |node: &Node| {
-            let mut command = Command::new(CLI);
+            let mut command = Command::new(program());
             command.args(["cluster", "show", "--config"]).arg(self.file(*node, "toml"));
             let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
             text.lines().filter(|line| line.starts_with("voter ")).count() == members.len()
@@ -147,7 +145,7 @@ impl Real {
     fn client(&self, args: &[&str]) -> Command {
         let gates = self.topology.members(Group::Gates);
         let gates: Vec<String> = gates.into_iter().map(|gate| self.url(gate)).collect();
-        let mut command = self.network.client_command(CLI);
+        let mut command = self.network.client_command(program());
         command.args(args).env("HYPERSCALE_GATE", gates.join(",")).stdin(Stdio::null());
         command.env("HYPERSCALE_TOKEN", self.token.reveal()).env("XDG_CACHE_HOME", self.dir.path());
         command
@@ -348,7 +346,7 @@ impl Cluster for Real {
             Node::Worker(..) => "worker",
         };
         let log = File::options().create(true).append(true).open(self.file(node, "log")).unwrap();
-        let mut command = self.network.command(node, CLI);
+        let mut command = self.network.command(node, program());
         command.args([role, "--config"]).arg(self.file(node, "toml")).stdin(Stdio::null());
         command.stdout(log.try_clone().unwrap()).stderr(log);
         self.kill(node);
@@ -429,13 +427,13 @@ impl Drop for Real {
 /// Has the authority of a cluster certify these files; gives the token of an admin.
 fn authority(dir: &Path, files: &[PathBuf]) -> Secret {
     let dir = dir.join("authority");
-    let output = Command::new(CLI).arg("authority").arg(&dir).args(files).output().unwrap();
+    let output = Command::new(program()).arg("authority").arg(&dir).args(files).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     hyperscale_runtime::config::token(&dir.join("root.token")).unwrap()
 }
 
 /// A runtime whose threads live where clients do: a thread starts in its parent's namespace.
-fn runtime_in(network: &Network) -> Runtime {
+pub(crate) fn runtime_in(network: &Network) -> Runtime {
     let build = || {
         network.enter();
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap()

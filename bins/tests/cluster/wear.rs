@@ -1,8 +1,6 @@
 //! A disk that fills, and the day on which everything is stopped.
 
 use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
 
 use hyperscale_core::report::JobStatus;
@@ -10,39 +8,21 @@ use sim::scenario::{
     Answer, Cluster, Load, Node, Question, Topology, ended, judge, running, submitted,
 };
 
-use crate::harness::until;
+use crate::harness::{Small, until};
 use crate::real::Real;
 
 const SINGLE: Topology =
     Topology { gates: 1, datacenters: 1, managers: 1, workers: 1, cores: 2, room: 800 };
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A file system of a megabyte.
-struct Small(PathBuf);
-
-impl Small {
-    fn at(dir: PathBuf) -> Option<Self> {
-        fs::create_dir(&dir).unwrap();
-        let mounted = Command::new("mount")
-            .args(["-t", "tmpfs", "-o", "size=1m", "small"])
-            .arg(&dir)
-            .output();
-        mounted.ok()?.status.success().then(|| Self(dir))
-    }
-}
-
-impl Drop for Small {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg("-l").arg(&self.0).output();
-    }
-}
-
 #[test]
 fn full_disks_are_said_and_waited_out() {
     let (nodes, mut mounted) = ([Node::Manager(0, 0), Node::Gate(0)], None);
     let mut cluster = Real::prepared(SINGLE, |cluster| {
-        mounted =
-            nodes.iter().map(|node| Small::at(cluster.folder(*node))).collect::<Option<Vec<_>>>();
+        mounted = nodes
+            .iter()
+            .map(|node| Small::at(cluster.folder(*node), 1))
+            .collect::<Option<Vec<_>>>();
         // A snapshot begins a segment, which needs room however little is written.
         nodes
             .iter()

@@ -4,7 +4,8 @@
 //!
 //! Run with `cargo test --release -p hyperscale --test figures -- WHAT..`,
 //! where WHAT is any of `nobody`, `managerleader`, `owninggate`, `worker`, `datacenter`, `hammer`,
-//! `history`; everything by default. A promise that does not hold ends it with code 1.
+//! `history`, `chaos`; everything by default. A promise that does not hold ends it with an error.
+//! With `HYPERSCALE_PLAIN=1` clusters of files do without TLS.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
@@ -21,12 +22,14 @@ macro_rules! shared {
 shared! {
     api = "../cluster/api.rs";
     files = "../cluster/files.rs";
+    fleet = "../cluster/fleet.rs";
     harness = "../cluster/harness.rs";
     network = "../cluster/network.rs";
     real = "../cluster/real.rs";
     target = "../cluster/target.rs";
 }
 
+mod chaos;
 mod history;
 
 use std::process::ExitCode;
@@ -62,6 +65,9 @@ fn main() -> ExitCode {
     }
     if is_wanted("history") {
         taken(history::take());
+    }
+    if is_wanted("chaos") {
+        taken(Ok(chaos::take()));
     }
     println!("{}", lines.join("\n"));
     if all_held { ExitCode::SUCCESS } else { ExitCode::FAILURE }

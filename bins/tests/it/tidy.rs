@@ -22,6 +22,7 @@ const DOCUMENTS: &[&str] = &[
     "CONTRIBUTING.md",
     "DEBUGGING.md",
     "CHANGELOG.md",
+    "SECURITY.md",
     "LICENSE-MIT",
     "LICENSE-APACHE",
     "core/INVARIANTS.md",

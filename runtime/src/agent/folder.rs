@@ -83,14 +83,18 @@ impl Folder {
         self.path.join(cluster.to_string())
     }
 
-    /// Deletes the disks of seats that are gone.
+    /// Deletes the disks of seats that are gone. The state is written first: by an older one such
+    /// a seat would be formed again.
     pub(super) fn prune(&self, state: &State) {
         for entry in fs::read_dir(self.of_cluster(state.cluster)).into_iter().flatten().flatten() {
-            let name = entry.file_name();
-            let number = name.to_str().and_then(|name| name.split_once("-n")?.1.parse().ok());
+            let path = entry.path();
+            let number = path
+                .file_stem()
+                .and_then(|name| name.to_str())
+                .and_then(|name| name.split_once("-n")?.1.parse().ok());
             if number.is_some_and(|number| state.roster.is_gone(NodeId::new(number))) {
                 // What is left is tried again at the next start.
-                let _ = fs::remove_dir_all(entry.path());
+                let _ = fs::remove_dir_all(&path).or_else(|_| fs::remove_file(&path));
             }
         }
     }

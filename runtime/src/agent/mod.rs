@@ -165,7 +165,10 @@ impl Agent {
         let (mut state, mut has_failed) = (self.state.subscribe(), false);
         loop {
             let (folder, newest) = (self.folder.clone(), state.borrow_and_update().clone());
-            let written = tokio::task::spawn_blocking(move || folder.write(&newest)).await;
+            let written = tokio::task::spawn_blocking(move || {
+                folder.write(&newest).map(|()| folder.prune(&newest))
+            })
+            .await;
             if let Ok(Err(error)) = written {
                 if !std::mem::replace(&mut has_failed, true) {
                     tracing::error!(%error, "the machine's state is written as soon as it can be");

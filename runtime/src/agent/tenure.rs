@@ -36,7 +36,7 @@ const SEAT_DRAINS_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// Load threads stand back so far for the nodes': a machine at full load must not lose elections.
 #[cfg(target_os = "linux")]
-const NICENESS: i32 = 10;
+const NICENESS: i32 = 5;
 
 /// Runs them until the machine stops.
 pub(super) async fn keep(agent: &Agent, role: RoleName) -> Result<(), AgentError> {
@@ -44,9 +44,6 @@ pub(super) async fn keep(agent: &Agent, role: RoleName) -> Result<(), AgentError
     let last = if role == RoleName::Worker { Stage::WorkerStops } else { Stage::AllStop };
     loop {
         let state = states.borrow_and_update().clone();
-        let folder = agent.folder.clone();
-        let pruned = state.clone();
-        tokio::task::spawn_blocking(move || folder.prune(&pruned));
         if *stages.borrow_and_update() >= last {
             return Ok(());
         }
@@ -79,7 +76,7 @@ async fn serve(
     let (me, pulse) = (running.endpoint.clone(), running.pulse.clone());
     let addr =
         tier(role).map(|tier| SocketAddr::new(state.listen, state.address.port_of(Some(tier))));
-    me.peers.list_only(listed(&state, role));
+    me.peers.list_only(listed(&state, role), state.roster.last);
     let wiring = Wiring::open(me.clone(), addr, &[]).await;
     let mut wiring = wiring.map_err(|error| NodeError::listen(addr, error))?;
     let api = match gate {
@@ -104,7 +101,8 @@ async fn serve(
         let _ = serving.await;
     }
     tracing::info!(%node, "{role} stopped");
-    Ok(ended?)
+    // Its disk may be deleted already.
+    if agent.state.borrow().roster.is_gone(node) { Ok(()) } else { Ok(ended?) }
 }
 
 /// Blocks.
@@ -213,7 +211,7 @@ async fn follow(agent: &Agent, me: &Endpoint, pulse: &Pulse, wiring: &mut Wiring
         if state.roster.is_gone(node) {
             return;
         }
-        me.peers.list_only(listed(&state, role));
+        me.peers.list_only(listed(&state, role), state.roster.last);
         wiring.dial(dials(&state, role, node));
         let credentials = state.issued.nodes.get(&node).filter(|of| shown.as_ref() != Some(*of));
         if let Some((identity, credentials)) = me.identity.as_ref().zip(credentials) {

@@ -124,9 +124,15 @@ pub enum GreetingError {
         /// Its certificate's.
         proved: Subject,
     },
-    /// The roster does not have the peer: it was removed, or has only just come.
-    #[error("{0} is no node that this one works with")]
+    /// The roster does not have the peer among those of this node.
+    #[error("{0} was removed, or is of another datacenter")]
     Unlisted(NodeId),
+    /// The peer is newer than the roster here.
+    #[error("{0} is not in the roster that this node has yet")]
+    Early(NodeId),
+    /// The peer went away in the middle of it.
+    #[error("{0}")]
+    Broken(String),
     /// The peer refused us.
     #[error("refused by the peer: {0}")]
     Refused(String),

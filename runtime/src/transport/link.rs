@@ -1,5 +1,6 @@
 //! One established connection: handshake, greeting, then frames both ways.
 
+use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -100,19 +101,18 @@ impl Link {
         me: &Endpoint,
         dialled: Option<NodeId>,
     ) -> Result<Self, GreetingError> {
-        let address = stream.peer_addr().map_err(silent)?.ip();
+        let address = stream.peer_addr().map_err(failed)?.ip();
         let (stream, proved) = secured(stream, me.identity.as_ref(), dialled.is_some()).await?;
         let (half, mut write) = tokio::io::split(stream);
         let mut read = Reader { half, frames: FrameReader::new(), pending: 0 };
-        say(&mut write, &Greeting::Hello(me.hello.clone())).await.map_err(silent)?;
+        say(&mut write, &Greeting::Hello(me.hello.clone())).await.map_err(GreetingError::Broken)?;
         let judged = read.greeting().await.and_then(|(peer, minor)| {
             let claimed = peer.subject();
             if let Some(proved) = proved.filter(|proved| *proved != claimed) {
                 return Err(GreetingError::Forged { claimed, proved });
             }
             me.hello.accept(&peer, dialled)?;
-            let is_listed = me.peers.lists(peer.node);
-            if is_listed { Ok((peer, minor)) } else { Err(GreetingError::Unlisted(peer.node)) }
+            me.peers.objection(peer.node).map_or(Ok((peer, minor)), Err)
         });
         match judged {
             Ok((peer, minor)) => {
@@ -165,7 +165,7 @@ impl Reader {
             if self.pending > GREETING_BYTES_MAX {
                 return Err(silent("it is too long"));
             }
-            self.fill().await.map_err(silent)?;
+            self.fill().await.map_err(failed)?;
         }
     }
 
@@ -213,14 +213,14 @@ impl Reader {
         Ok(frame)
     }
 
-    async fn fill(&mut self) -> std::io::Result<()> {
+    async fn fill(&mut self) -> io::Result<()> {
         let mut chunk = [0; 16 << 10];
         let read = match self.half.read(&mut chunk).await {
-            Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => 0,
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => 0,
             read => read?,
         };
         if read == 0 {
-            return Err(std::io::Error::other("it has closed the connection"));
+            return Err(io::Error::other("it has closed the connection"));
         }
         self.frames.push(&chunk[..read]);
         self.pending += read;
@@ -255,7 +255,7 @@ async fn secured(
     let Some(identity) = identity else { return Ok((Box::new(stream), None)) };
     let done =
         if has_dialled { identity.dial(stream).await } else { identity.accept(stream).await };
-    let (stream, proved) = done.map_err(|error| GreetingError::Handshake(error.to_string()))?;
+    let (stream, proved) = done.map_err(failed)?;
     Ok((Box::new(stream), Some(proved)))
 }
 
@@ -336,6 +336,14 @@ async fn transmit(mut write: WriteHalf<Stream>, outbox: &Outbox) -> Ended {
     match say(&mut write, &Greeting::Refused { reason: reason.clone() }).await {
         Ok(()) => Ended::Offended(Cause::Twin, reason),
         Err(why) => Ended::Broken(why),
+    }
+}
+
+fn failed(error: io::Error) -> GreetingError {
+    // As which TLS gives its complaints.
+    match error.kind() {
+        io::ErrorKind::InvalidData => GreetingError::Handshake(error.to_string()),
+        _ => GreetingError::Broken(error.to_string()),
     }
 }
 

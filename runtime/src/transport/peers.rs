@@ -16,7 +16,7 @@ use hyperscale_core::input::Input;
 use hyperscale_core::wire::Message;
 use tokio::sync::mpsc;
 
-use super::greeting::Hello;
+use super::greeting::{GreetingError, Hello};
 use super::link;
 use super::outbox::{Dropped, Outbox};
 use super::refusals::{Cause, Refusals};
@@ -76,6 +76,8 @@ struct Book {
     routes: HashMap<NodeId, Routes>,
     /// Nobody else is talked to; everybody is, where there is no roster.
     listed: Option<BTreeSet<NodeId>>,
+    /// The highest number that the roster knows.
+    newest: NodeId,
     datagrams: Option<Datagrams>,
     dropped: Dropped,
     refusals: Refusals,
@@ -113,16 +115,19 @@ impl Peers {
     }
 
     /// From here on only these are talked to: connections of others end, whatever they have shown.
-    pub fn list_only(&self, nodes: BTreeSet<NodeId>) {
+    pub fn list_only(&self, nodes: BTreeSet<NodeId>, newest: NodeId) {
         let mut book = self.lock();
         let others = book.routes.iter().filter(|(node, _)| !nodes.contains(node));
         let wires = others.flat_map(|(_, routes)| routes.dialled.iter().chain(&routes.accepted));
         wires.for_each(|wire| wire.outbox.close());
-        book.listed = Some(nodes);
+        (book.listed, book.newest) = (Some(nodes), newest);
     }
 
-    pub(super) fn lists(&self, peer: NodeId) -> bool {
-        self.lock().lists(peer)
+    /// Why a node that has proved who it is is not talked to, if so.
+    pub(super) fn objection(&self, peer: NodeId) -> Option<GreetingError> {
+        let book = self.lock();
+        let error = if peer > book.newest { GreetingError::Early } else { GreetingError::Unlisted };
+        (!book.lists(peer)).then(|| error(peer))
     }
 
     /// Whether there is a way to `peer`.

@@ -51,3 +51,23 @@ pub(super) const fn role(of: MemberRole) -> RoleName {
         MemberRole::Worker => RoleName::Worker,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use hyperscale_core::ids::{ClusterId, DiskId, NodeId};
+    use hyperscale_core::wire::{Capacity, Probe, SessionBeat};
+
+    use super::*;
+
+    #[test]
+    fn a_role_says_only_what_is_its_own() {
+        let beat = SessionBeat { disk: DiskId::new(1), boot: 1, seq: 1, draining: false };
+        let said: [Message; 3] =
+            [beat.into(), Probe { number: 1 }.into(), Capacity::default().into()];
+        let may = [RoleName::Gate, RoleName::Manager, RoleName::Worker].map(|role| {
+            let from = Subject { cluster: ClusterId::new(1), role, node: NodeId::new(1) };
+            said.each_ref().map(|msg| may_say(from, RoleName::Gate, msg))
+        });
+        assert_eq!(may, [[true, true, false], [false, false, true], [false; 3]]);
+    }
+}

@@ -6,6 +6,7 @@ use hyperscale_core::discovery::Chooser;
 use hyperscale_core::ids::NodeId;
 use tokio::net::{TcpListener, TcpStream};
 
+use super::greeting::GreetingError;
 use super::link::{Ended, Endpoint, Link};
 use super::peers::Direction;
 use super::refusals::Cause;
@@ -39,6 +40,8 @@ async fn serve(stream: TcpStream, pass: Pass, me: Endpoint) {
             let ended = link.run(Direction::Accepted, &me).await;
             tracing::debug!(%node, %role, %addr, ?ended, "disconnected");
         }
+        // One comes again and is known by then; the other may be a probe of the port.
+        Err(GreetingError::Early(_) | GreetingError::Broken(_)) => {}
         Err(error) => me.peers.on_refused(error.cause(), pass.from.ip(), &error),
     }
 }
@@ -100,7 +103,7 @@ impl Search {
 
 /// Keeps a connection to a peer until the node ends; backs off between attempts.
 pub(super) async fn keep(mut search: Search, me: Endpoint) {
-    let Dial { node, addr } = search.to.clone();
+    let (Dial { node, addr }, role) = (search.to.clone(), me.hello.role);
     let (mut backoff, mut reached, mut is_missed) = (BACKOFF_MIN, clock::now(), false);
     while !me.inbox.is_closed() {
         let why = match search.connect(&me).await {
@@ -112,7 +115,7 @@ pub(super) async fn keep(mut search: Search, me: Endpoint) {
                     Ok(ended) => ended,
                     Err(_) => {
                         if std::mem::take(&mut is_missed) {
-                            tracing::info!(%node, addr, "a peer is reached again");
+                            tracing::info!(%node, addr, "this {role} reaches a peer again");
                         }
                         running.await
                     }
@@ -123,7 +126,7 @@ pub(super) async fn keep(mut search: Search, me: Endpoint) {
                 }
                 match ended {
                     Ended::Refused(why) if has_worked => {
-                        tracing::warn!(%node, addr, why, "a peer has turned this node away");
+                        tracing::warn!(%node, addr, why, "a peer has turned this {role} away");
                         (backoff, is_missed) = (BACKOFF_REFUSED, true);
                         why
                     }
@@ -134,7 +137,7 @@ pub(super) async fn keep(mut search: Search, me: Endpoint) {
             Err(why) => why,
         };
         if !is_missed && clock::now().since(reached) >= MISSED_AFTER {
-            tracing::warn!(%node, addr, why, "a peer is out of reach");
+            tracing::warn!(%node, addr, why, "this {role} does not reach a peer");
             is_missed = true;
         }
         // Else everybody who lost this peer at one instant comes back at one instant.

@@ -96,7 +96,10 @@ impl Identity {
 fn proved(stream: TlsStream<TcpStream>) -> io::Result<(TlsStream<TcpStream>, Subject)> {
     let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
     let subject = shown.and_then(Subject::of);
-    Ok((stream, subject.ok_or_else(|| io::Error::other("its certificate names no node"))?))
+    Ok((
+        stream,
+        subject.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it names no node"))?,
+    ))
 }
 
 fn load(expected: Subject, credentials: &Credentials) -> Result<Loaded, TrustError> {

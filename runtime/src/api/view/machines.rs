@@ -93,6 +93,8 @@ impl Machines {
                 .push(format!("this gate reaches no majority of gates: the list is as of {since}"));
             settled = false;
         }
+        let gates: Vec<_> =
+            roster.seats(Tier::Gates, "").map(|(_, one)| one.name.as_str()).collect();
         let managers = roster.datacenters().into_iter().map(|name| (Tier::Managers, name.as_str()));
         for (tier, datacenter) in [(Tier::Gates, "")].into_iter().chain(managers) {
             let pool = || roster.pool(tier, datacenter);
@@ -106,8 +108,12 @@ impl Machines {
                 .any(|(id, one)| one.is_eligible() && one.seat(tier).is_none() && !is_silent(&id));
             let names: Vec<_> = seated.iter().map(|(_, one)| one.name.as_str()).collect();
             let group = Group { tier, datacenter, names, silent, has_spare };
-            warnings
-                .extend(group.warning(directory.replace_after).filter(|_| !machines.is_empty()));
+            // Where the same machines carry both, what is said of the gates says it all.
+            if tier == Tier::Gates || group.names != gates {
+                warnings.extend(
+                    group.warning(directory.replace_after).filter(|_| !machines.is_empty()),
+                );
+            }
         }
         Self { machines, settled, has_quorum, age_ms: age.map(millis), warnings }
     }

@@ -1,0 +1,6 @@
+//! Clusters of `hyperscale serve`. These tests mostly wait, and may run side by side.
+
+mod access;
+mod crowds;
+mod hostile;
+mod life;
