@@ -22,10 +22,10 @@ use crate::service::Service;
 
 /// What a signal does, as `--help` shows it.
 pub(crate) const SIGNALS: &str = "The first SIGTERM or SIGINT drains the node: it takes nothing \
-    new, hands over what others can go on with (a gate its jobs, a leader its leadership), finishes \
-    the rest and ends with 0; after `drain_timeout_ms` (30 s) it ends all the same. `POST /v1/drain` \
-    asks a gate for the same. Nodes drain one by one, each on its own signal. The second signal \
-    ends the process at once. SIGHUP has it read its peers and its certificates again.";
+    new, hands over what others can go on with (a gate its jobs, a leader its leadership), \
+    finishes the rest and ends with 0; after `drain_timeout_ms` (30 s) it ends all the same. \
+    `POST /v1/drain` asks a gate for the same. Nodes drain one by one, each on its own signal. \
+    The second signal ends the process at once. SIGHUP has it read peers and certificates again.";
 
 /// The settings that SIGHUP brings into force.
 pub(crate) const RELOADED: [&str; 7] =
@@ -88,7 +88,8 @@ impl Launch {
         let mut wiring = wiring.map_err(|error| NodeError::listen(listen, error))?;
         wiring.dial([members, others].concat());
         let (node, disk, tls) = (subject.node, me.hello.disk, me.identity.is_some());
-        tracing::info!(%node, listen = listen.map(tracing::field::display), %disk, tls, "{} started", subject.role);
+        let listen = listen.map(tracing::field::display);
+        tracing::info!(%node, listen, %disk, tls, "{} started", subject.role);
         let signalled = self.service.stopped();
         let stop = async {
             tokio::select! { () = signalled => {}, () = asked => {} }
@@ -96,10 +97,10 @@ impl Launch {
         let mut ended = std::pin::pin!(node::until_stopped(running, drain_timeout, stop));
         loop {
             tokio::select! {
-                ended = &mut ended => return ended.map_err(|error| Failure::new(Exit::Internal, error)),
+                ended = &mut ended => return Ok(ended?),
                 () = self.service.hung_up() => match self.reload(&me, &mut wiring).await {
                     Ok(file) => on_reload(&file),
-                    Err(error) => tracing::error!(%error, "nothing is reloaded; the node goes on as it was"),
+                    Err(error) => tracing::error!(%error, "nothing is reloaded"),
                 },
             }
         }

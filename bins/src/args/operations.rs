@@ -91,7 +91,7 @@ pub(crate) enum Role {
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum PolicyAction {
-    /// Replace the policy of the cluster or of a tenant; it holds for jobs that are submitted from now
+    /// Replace the policy of the cluster or of a tenant; it holds for jobs from now on
     Set {
         /// That of this tenant, which holds beside the cluster's
         #[arg(long, value_name = "NAME")]
@@ -114,7 +114,7 @@ pub(crate) enum PolicyAction {
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum DebugAction {
-    /// Write machines, groups, jobs, policies and metrics into one JSON file; it has no plan or secret
+    /// Write machines, groups, jobs, policies and metrics into one JSON file, without secrets
     Bundle {
         /// Where to
         #[arg(default_value = "hyperscale-bundle.json")]
@@ -145,7 +145,7 @@ pub(crate) struct Authority {
 /// What is done to the state of a cluster, or to that of a gate or manager that does not run.
 #[derive(Subcommand, Clone, Debug)]
 pub(crate) enum Formation {
-    /// Save jobs, results and policies while the cluster runs; `serve --new --restore` goes on from it
+    /// Save jobs, results and policies while the cluster runs, for `serve --new --restore`
     Backup {
         /// Where to
         file: PathBuf,

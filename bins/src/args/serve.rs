@@ -16,8 +16,8 @@ Examples:
   hyperscale serve                                any of them, again
 
 Every machine makes load. One carries the gates and its datacenter's managers until there are three;
-then three do, and any one may be lost. A machine takes four TCP ports from --port on: the API, gates,
-managers, and /metrics with /healthz and /readyz. All but the last are TLS.
+then three do, and any one may be lost. A machine takes four TCP ports from --port on: the API,
+gates, managers, and /metrics with /healthz and /readyz. All but the last are TLS.
 
 The first SIGTERM or SIGINT hands load and leadership over, in at most 35 s; the second ends the
 process at once.";
@@ -81,7 +81,7 @@ pub(crate) struct Serve {
     /// The authority and the join tokens in this folder, see `hyperscale authority`
     #[arg(long, value_name = "DIR", requires = "founds", help_heading = FOUNDING)]
     pub(crate) authority: Option<PathBuf>,
-    /// A machine that is silent for so long loses its gate and its manager to another [default: 10m]
+    /// A machine that is silent for so long loses its gate and its manager [default: 10m]
     #[arg(long, value_name = "TIME", requires = "founds", help_heading = FOUNDING)]
     pub(crate) replace_after: Option<RawDuration>,
 }

@@ -29,16 +29,12 @@ pub(super) async fn token(remote: &Remote, action: &TokenAction) -> Result<Exit,
             let places = places.unwrap_or_else(|| client.gates().join(","));
             let made: view::Token = made.json().await.map_err(Failure::other)?;
             output::line(made.token.unwrap_or_default())?;
-            output::note(&if Scope::Join.covers(role) {
-                let places = places.replace("https://", "");
-                format!(
-                    "It is shown only now. To use it: hyperscale serve --join {places} --token TOKEN"
-                )
+            let how = if Scope::Join.covers(role) {
+                format!("hyperscale serve --join {} --token TOKEN", places.replace("https://", ""))
             } else {
-                format!(
-                    "It is shown only now. To use it: export HYPERSCALE_GATES={places} HYPERSCALE_TOKEN=TOKEN"
-                )
-            });
+                format!("export HYPERSCALE_GATES={places} HYPERSCALE_TOKEN=TOKEN")
+            };
+            output::note(&format!("It is shown only now. To use it: {how}"));
         }
         TokenAction::List { json: true } => {
             output::json(&client.read::<view::Tokens>("/v1/tokens").await?)?

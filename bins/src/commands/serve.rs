@@ -62,7 +62,8 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     };
     if let Some(own) = state.own() {
         let (machine, datacenter, address) = (&own.name, &own.datacenter, state.address.of(None));
-        tracing::info!(%machine, cluster = %state.cluster, %datacenter, address, folder = %path.display(), "this machine");
+        let (cluster, folder) = (state.cluster, path.display());
+        tracing::info!(%machine, %cluster, %datacenter, address, %folder, "this machine");
     }
     if args.no_start {
         return Ok(Exit::Ok);
@@ -75,12 +76,12 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
         tokio::select! {
             end = &mut running => {
                 if end? == End::Removed {
-                    tracing::info!("this machine is removed from its cluster, and its folder is emptied");
+                    tracing::info!("this machine is removed, and its folder is emptied");
                 }
                 return Ok(Exit::Ok);
             }
             () = service.hung_up() => {
-                tracing::info!("SIGHUP changes nothing: peers and certificates are kept new as it is");
+                tracing::info!("SIGHUP: peers and certificates are kept new without it");
             }
         }
     }
@@ -227,13 +228,15 @@ async fn found(
         former.map(|of| of.to_string()).or(args.restore.as_ref().map(|of| of.display().to_string()))
     {
         let who = std::env::var("SUDO_USER").or_else(|_| std::env::var("USER")).ok();
-        tracing::warn!(target: "audit", who, %cluster, from, "audit: a cluster goes on from another; jobs that had not ended are failed");
+        let what = "a cluster goes on from another; jobs that had not ended are failed";
+        tracing::warn!(target: "audit", who, %cluster, from, "audit: {what}");
     }
     output::line(format_args!(
         "This is the first machine of cluster {cluster}. On every other, within a day:\n\n  \
          hyperscale serve --join {place} --token {}\n\n\
-         Until there are three, losing this one ends the cluster. Start it again with `hyperscale serve`.\n\
-         Commands on it need no token: `hyperscale machines`, `submit PLAN --watch`, `token create NAME`.",
+         Until there are three, losing this one ends the cluster.\n\
+         It starts again with `hyperscale serve`. Commands on it need no token:\n\
+         `hyperscale machines`, `hyperscale submit PLAN --watch`, `hyperscale token create NAME`.",
         drawn.reveal()
     ))?;
     Ok(state)

@@ -45,8 +45,8 @@ pub(crate) fn take() -> String {
         (jobs, requests) = (jobs + 1, requests + counter(&result, "http_reqs"));
     }
     format!(
-        "chaos: {faults} faults in {:.0?}; all {jobs} jobs ended; of {} planned requests {requests} are \
-         reported, the others declared; none came twice",
+        "chaos: {faults} faults in {:.0?}; all {jobs} jobs ended; of {} planned requests \
+         {requests} are reported, the others declared; none came twice",
         began.elapsed(),
         jobs * SECONDS * 100
     )

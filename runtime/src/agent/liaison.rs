@@ -1,5 +1,5 @@
-//! A machine's dealings with the gates: it tells all of them how it is, takes the newest roster that
-//! any has, and keeps its certificates new.
+//! A machine's dealings with the gates: it tells all of them how it is, takes the newest roster
+//! that any has, and keeps its certificates new.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};

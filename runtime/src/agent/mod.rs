@@ -1,4 +1,4 @@
-//! One machine of a cluster that `hyperscale serve` runs: it has the nodes that the roster gives it.
+//! One machine of `hyperscale serve`: it runs the nodes that the roster gives it.
 //!
 //! In: the roster, from whichever gate has the newest (`liaison`). Out: nodes that are started,
 //! told of their peers, drained and removed (`tenure`), and a check-in every second. The machine's
@@ -127,7 +127,7 @@ impl Agent {
         let mut liaison = Liaison::new(self)?;
         let worker = async {
             tenure::keep(self, RoleName::Worker).await?;
-            self.advance(Stage::AllStop);
+            Stage::AllStop.reach(&self.stage);
             Ok(())
         };
         let nodes = async {
@@ -137,7 +137,7 @@ impl Agent {
         };
         let asked = async {
             stop.await;
-            self.advance(Stage::WorkerStops);
+            Stage::WorkerStops.reach(&self.stage);
             std::future::pending().await
         };
         let mut end = tokio::select! {
@@ -153,10 +153,6 @@ impl Agent {
             self.folder.empty(self.state.borrow().cluster)?;
         }
         Ok(end)
-    }
-
-    fn advance(&self, to: Stage) {
-        self.stage.send_modify(|stage| *stage = to.max(*stage));
     }
 
     /// Writes every change, for ever. Nothing waits for that: a machine that starts with an older
@@ -180,5 +176,12 @@ impl Agent {
                 let _ = state.changed().await;
             }
         }
+    }
+}
+
+impl Stage {
+    /// There is no way back.
+    fn reach(self, stage: &watch::Sender<Self>) {
+        stage.send_modify(|stage| *stage = self.max(*stage));
     }
 }

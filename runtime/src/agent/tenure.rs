@@ -195,7 +195,7 @@ async fn open_api(
     let shutdown = async move {
         tokio::select! {
             _ = &mut stopped => return,
-            () = asked.asked_to_drain() => stage.send_modify(|of| *of = Stage::WorkerStops.max(*of)),
+            () = asked.asked_to_drain() => Stage::WorkerStops.reach(&stage),
         }
         let _ = stopped.await;
     };

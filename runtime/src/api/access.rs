@@ -128,7 +128,8 @@ pub(super) async fn checked(
         if is_audited && status != StatusCode::TOO_MANY_REQUESTS {
             let made = response.headers().get(header::LOCATION).and_then(|of| of.to_str().ok());
             let (who, from, request) = (&api.caller.name, visit.pass.from.ip(), &*visit.id);
-            tracing::info!(target: "audit", who, %from, status, made, request, "audit: {method} {path}");
+            let what = format!("audit: {method} {path}");
+            tracing::info!(target: "audit", who, %from, status, made, request, "{what}");
         }
         let gates: Vec<_> = api.gates().into_values().collect();
         if let (Some(_), Ok(gates)) = (api.caller.secret, HeaderValue::try_from(gates.join(","))) {
@@ -272,7 +273,7 @@ fn same_site(host: Option<&str>, origin: Option<&str>, hosts: &[String]) -> Answ
         format!(
             "this gate is not called `{name}`: use its address, or list the name in `api_hosts`"
         )
-    } else if origin.is_some_and(|origin| origin.split_once("://").map(|(_, of)| of) != host) {
+    } else if origin.is_some_and(|origin| origin.split("://").last() != host) {
         "pages of other sites may not call this gate".to_owned()
     } else {
         return Ok(());

@@ -42,7 +42,8 @@ pub(super) async fn serve(api: Api, Path(machine): Path<String>, body: Body) -> 
         let all = roster.machines.values().map(|one| one.name.as_str());
         return Err(unknown("machine", &machine, all));
     }
-    tracing::info!(target: "audit", who = api.caller.name, machine, ?service, "audit: service asked for");
+    let who = &api.caller.name;
+    tracing::info!(target: "audit", who, machine, ?service, "audit: a service is asked for");
     amend(&api, Amendment::Serve(name(&machine)?, service)).await
 }
 

@@ -92,7 +92,7 @@ pub struct Site {
 pub struct Guard {
     /// The gate's.
     pub identity: Identity,
-    /// Of a token that is an admin's whatever the ledger says: the first has to come from somewhere.
+    /// Of a token that is an admin's whatever the ledger says: it makes the first of those.
     pub root: Option<SecretHash>,
     /// With it machines can join.
     pub authority: Option<(ClusterId, Authority)>,

@@ -1,5 +1,5 @@
-//! `/healthz`, `/readyz` and `/metrics`. Every role has them on a port of its own, in plain text and
-//! for everybody, since that is what probes can do; a gate also beside its API.
+//! `/healthz`, `/readyz` and `/metrics`. Every role has them on a port of its own, in plain text
+//! and for everybody, since that is what probes can do; a gate also beside its API.
 
 use axum::extract::State;
 use axum::http::{StatusCode, header};

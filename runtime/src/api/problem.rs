@@ -130,6 +130,11 @@ impl Problem {
         Self::new(status, "busy", "The gate is overloaded", detail).retry_in(retry_after)
     }
 
+    fn full() -> Self {
+        let detail = "too many live jobs or keys, try again when some have ended";
+        Self::new(StatusCode::TOO_MANY_REQUESTS, "full", "The gate is full", detail).retry()
+    }
+
     fn limited(retry_after: Duration) -> Self {
         let detail = "this client asks too often; nothing was done, try again later";
         let status = StatusCode::TOO_MANY_REQUESTS;
@@ -236,11 +241,7 @@ impl From<Refusal> for Problem {
                 let more = "; nothing was changed";
                 Self::standing(status, ("already-ended", "The job has ended", more))
             }
-            Refusal::Full => {
-                let detail = "too many live jobs or keys, try again when some have ended";
-                let status = StatusCode::TOO_MANY_REQUESTS;
-                Self::new(status, "full", "The gate is full", detail).retry()
-            }
+            Refusal::Full => Self::full(),
             Refusal::PlanInvalid(detail) => Self::plan_invalid(detail),
             Refusal::NotReady => {
                 let detail =

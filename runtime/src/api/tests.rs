@@ -166,7 +166,7 @@ async fn a_plan_that_is_wrong_or_too_large_is_a_problem_and_never_reaches_the_ga
     assert_eq!(got.status, 413);
     assert!(got.json()["detail"].as_str().expect("text").contains("4194304"), "{}", got.body);
     let chunked = format!(
-        "POST /v1/jobs HTTP/1.1\r\nHost: a\r\nConnection: close\r\n{key}\
+        "POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{key}\
          Transfer-Encoding: chunked\r\n\r\n{length:x}\r\n{}\r\n0\r\n\r\n",
         "a".repeat(length)
     );
@@ -183,6 +183,7 @@ async fn every_refusal_has_its_status_and_says_when_to_retry() {
         (Refusal::AlreadyEnded(JobStatus::Completed), 409, "already-ended"),
         (Refusal::Full, 429, "full"),
         (Refusal::PlanInvalid("no workflows".to_owned()), 422, "plan-invalid"),
+        (Refusal::Denied("not there".to_owned()), 403, "denied"),
         (Refusal::NotReady, 503, "not-ready"),
         (Refusal::Draining, 503, "draining"),
         (Refusal::DiskStalled, 503, "disk-stalled"),
@@ -239,7 +240,7 @@ async fn jobs_are_listed_shown_and_cancelled_by_either_form_of_id() {
     })
     .await;
     let submitted = "1970-01-01T00:00:01Z";
-    let line = json!({"id": "j17", "name": "checkout", "status": "timed_out",
+    let line = json!({"id": "j17", "name": "checkout", "status": "timed_out", "tenant": "shop",
         "degraded": false, "thresholds_failed": true, "submitted_at": submitted});
     assert_eq!(served.send("GET /v1/jobs", "", "").await.json(), json!({"jobs": [line]}));
     for id in ["17", "j17"] {

@@ -95,8 +95,8 @@ impl Peers {
     }
 
     /// What members say to each other goes through this socket, unless a queue is there.
-    pub(super) fn connect_datagrams(&self, datagrams: Datagrams) {
-        self.lock().datagrams = Some(datagrams);
+    pub(super) fn connect_datagrams(&self, datagrams: Option<Datagrams>) {
+        self.lock().datagrams = datagrams;
     }
 
     /// Reaches `peer` through a connection, until what this gives is dropped.

@@ -47,7 +47,7 @@ impl Wiring {
             };
             let (hello, inbox) = (me.hello.clone(), me.inbox.clone());
             let (socket, receiver) = Datagrams::bind(addr, hello, members.to_vec(), inbox).await?;
-            me.peers.connect_datagrams(socket);
+            me.peers.connect_datagrams(Some(socket));
             _datagrams = Some(receiver);
         }
         Ok(Self { me, addr: bound, tasks, dials: BTreeMap::new(), _datagrams })
@@ -70,6 +70,12 @@ impl Wiring {
                 (to, self.tasks.spawn(tcp::keep(search, self.me.clone())))
             });
         }
+    }
+}
+
+impl Drop for Wiring {
+    fn drop(&mut self) {
+        self.me.peers.connect_datagrams(None);
     }
 }
 

@@ -143,9 +143,7 @@ impl Group<'_> {
         Some(if all == 0 {
             format!("there are no {who}: it needs a machine that is more than a worker")
         } else if silent * 2 >= all {
-            format!(
-                "{silent} of {all} {who} are silent, so {what} stands still: start them, or {repair}"
-            )
+            format!("{silent} of {all} {who} are silent, so {what} stands: start them, or {repair}")
         } else if silent > 0 {
             let after = replace_after.as_secs();
             let then = match self.has_spare {
@@ -154,9 +152,7 @@ impl Group<'_> {
             };
             format!("{silent} of {all} {who} is silent, and one more would stop {what}: {then}")
         } else if all < VOTERS {
-            format!(
-                "losing {names} stops {what}: the {who} bear a loss once there are {VOTERS} machines"
-            )
+            format!("losing {names} stops {what}: with {VOTERS} machines the {who} bear a loss")
         } else {
             return None;
         })

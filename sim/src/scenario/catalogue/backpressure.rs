@@ -105,7 +105,7 @@ pub(super) const SECTION: Section = Section {
         (
             168,
             By(
-                &["overload", "more_clients_at_once_than_are_read_are_all_answered"],
+                &["overload", "submissions_that_are_not_finished_keep_nobody_out"],
                 "submissions that are read at a time are bounded; control is answered meanwhile",
             ),
         ),

@@ -18,7 +18,7 @@ pub(super) const SECTION: Section = Section {
                 &[
                     "the_three_signals_are_judged_in_order",
                     "pace_is_what_was_issued_against_the_plan",
-                    "health_follows_readiness",
+                    "a_process_that_is_not_ready_says_why_and_is_healthy",
                     "a_quorum_of_the_configured_managers_makes_it_ready",
                     "a_gate_that_knows_no_datacenter_refuses_for_the_moment",
                 ],
