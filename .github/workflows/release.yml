@@ -1,4 +1,4 @@
-# A tag `v*` becomes a draft of a release, with binaries for x86-64 and arm64.
+# A tag `v*` becomes a draft of a release, with binaries for x86-64 and arm64 and their SBOM.
 name: release
 on:
   push:
@@ -23,8 +23,22 @@ jobs:
           name: ${{ matrix.runner }}
           path: ${{ runner.temp }}/hyperscale-*.tar.gz
 
+  # Also the advisories, which need the internet and so are no part of .ci/run.
+  dependencies:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup default 1.95
+      - run: cargo install --locked cargo-deny@0.19.0
+      - run: cargo deny --locked check
+      - run: .ci/sbom "$RUNNER_TEMP/hyperscale.cdx.json"
+      - uses: actions/upload-artifact@v5
+        with:
+          name: sbom
+          path: ${{ runner.temp }}/hyperscale.cdx.json
+
   publish:
-    needs: build
+    needs: [build, dependencies]
     runs-on: ubuntu-latest
     permissions:
       contents: write
@@ -33,8 +47,8 @@ jobs:
         with:
           merge-multiple: true
       - run: |
-          sha256sum hyperscale-*.tar.gz >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --draft --generate-notes hyperscale-*.tar.gz SHA256SUMS
+          sha256sum hyperscale* >SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --generate-notes hyperscale* SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
