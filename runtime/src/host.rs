@@ -8,7 +8,7 @@ use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+pub use crate::load::http::failure::descriptors;
 
 /// The most cores that a worker offers.
 const CORES_MAX: usize = 512;
@@ -66,16 +66,6 @@ pub fn address() -> Option<Ipv4Addr> {
     let own = pairs.filter(|(_, below)| below.trim() == "/32 host LOCAL");
     let mut own = own.filter_map(|(leaf, _)| leaf.rsplit(' ').next()?.parse().ok());
     own.find(|ip: &Ipv4Addr| !ip.is_loopback())
-}
-
-/// How many files this process may have open, once it has asked for all that it can get.
-pub fn descriptors() -> u64 {
-    let limit = getrlimit(Resource::Nofile);
-    let current = Some(crate::load::http::failure::open_files_max());
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit }) {
-        tracing::debug!(%error, "the limit of open files stays as it is");
-    }
-    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
 impl Host {

@@ -28,6 +28,7 @@ use tokio::task::JoinHandle;
 use crate::driver::{Driver, DriverError, End, EngineOrder, Pulse, World, sampler};
 use crate::events::EventLog;
 use crate::files::{Keeper, Shelf};
+pub use crate::load::Orders;
 use crate::record::{Head, Held, Recorder};
 use crate::store::{Disk, Expect, Journal, StoreError};
 use crate::transport::{Endpoint, Hello, Peers};
@@ -73,9 +74,6 @@ impl NodeError {
         Self::Listen { addr: addr.map_or("any port".to_owned(), |addr| addr.to_string()), error }
     }
 }
-
-/// Takes a worker's orders to its load engine; dropping it ends the engine.
-pub type Orders = Box<dyn FnMut(EngineOrder) + Send>;
 
 /// A node's place before it runs: its queue and its address book, so that peers can be connected
 /// before the first input.

@@ -28,6 +28,7 @@ const NEVER: &[Never] = &[
     },
     Never { package: "sim", crates: &["tokio", "hyperscale-runtime", "hyperscale"] },
     Never { package: "hyperscale-runtime", crates: &["sim", "hyperscale"] },
+    Never { package: "hyperscale-load", crates: &["sim", "hyperscale-runtime", "hyperscale"] },
     Never { package: "hyperscale", crates: &["sim"] },
 ];
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 const MAP: &str = "core/MODULES.md";
 const HEAD: [&str; 3] = ["module there", "its duty here", "exercised by"];
 /// Where a place may be.
-const ROOTS: [&str; 2] = ["core/src", "runtime/src"];
+const ROOTS: [&str; 3] = ["core/src", "runtime/src", "runtime/load/src"];
 
 /// Every module by its role; `swim` and `block` are parts that more than one role has.
 const MODULES: &[(&str, &[&str])] = &[

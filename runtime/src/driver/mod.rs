@@ -31,10 +31,11 @@ use crate::events::EventLog;
 use crate::record::Recorder;
 use crate::store::{Journal, StoreError};
 
+pub use crate::load::EngineOrder;
 use observer::Observer;
 use pulse::Beat;
 pub use pulse::{Pulse, Reading};
-pub use world::{EngineOrder, World};
+pub use world::World;
 
 /// A deadline that has passed waits so long for inputs that are queued.
 const OVERDUE_MAX: Duration = Duration::from_millis(10);

@@ -1,36 +1,11 @@
 //! What a driver can do for its node.
 
 use hyperscale_core::api::{Reply, Update};
-use hyperscale_core::effect::{FileOrder, Permit};
-use hyperscale_core::ids::{CallId, JobId, NodeId, RunId};
-use hyperscale_core::plan::Slice;
+use hyperscale_core::effect::FileOrder;
+use hyperscale_core::ids::{CallId, JobId, NodeId};
 use hyperscale_core::wire::Message;
 
-/// An order to the load engine.
-#[derive(Clone, PartialEq, Debug)]
-pub enum EngineOrder {
-    /// Get ready; answer `Prepared` or `PrepareFailed`.
-    Start {
-        /// The run.
-        run: RunId,
-        /// The core that serves it, beside others.
-        core: u16,
-        /// Its share of the plan.
-        slice: Box<Slice>,
-    },
-    /// Issue load within these bounds.
-    Permit {
-        /// The run.
-        run: RunId,
-        /// The bounds.
-        permit: Permit,
-    },
-    /// End; answer `Ended`.
-    Stop {
-        /// The run.
-        run: RunId,
-    },
-}
+use crate::load::EngineOrder;
 
 /// The outside of a node. Nothing here may block: what cannot be delivered is dropped, as a network
 /// would.

@@ -5,8 +5,6 @@
 //! from another node, piece by piece, or from a client ([`Upload`]). What cannot be written is said
 //! to be lost: the node begins anew.
 
-mod shelf;
-mod table;
 #[cfg(test)]
 mod tests;
 
@@ -23,11 +21,10 @@ use hyperscale_core::plan::StoredFile;
 use hyperscale_core::wire::FileMessage;
 use tokio::sync::mpsc;
 
+use crate::load::shelf::Draft;
 use crate::transport::Peers;
-use shelf::Draft;
 
-pub use shelf::{Shelf, name};
-pub(crate) use table::Table;
+pub use crate::load::shelf::{Shelf, name};
 
 /// Orders that wait; further ones are lost, and what they were for is asked for again.
 const ORDERS_MAX: usize = 1024;

@@ -121,7 +121,7 @@ const INLINE_BYTES_MAX: usize = 64 << 10;
 /// Its rows are those that a worker will find.
 fn store(data: &mut RawData, bytes: Vec<u8>) -> Attached {
     let (file, bytes) = (files::name(&bytes), Bytes::from(bytes));
-    let rows = files::Table::of(bytes.clone()).rows();
+    let rows = crate::load::Table::of(bytes.clone()).rows();
     let sha256 = file.hash.to_string();
     data.stored = Some(RawStored { sha256, bytes: file.bytes, rows });
     Attached { file, bytes }

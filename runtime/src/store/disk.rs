@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use hyperscale_core::ids::{DiskId, Lsn};
@@ -12,8 +12,8 @@ use hyperscale_core::journal::segment::{self, Identity};
 use hyperscale_core::journal::{Record, Recovered, Snapshot};
 use serde::{Deserialize, Serialize};
 
-use super::StoreError;
 use super::journal::Journal;
+use super::{StoreError, private_file};
 use crate::trust::Subject;
 
 const IDENTITY: &str = "identity.json";
@@ -161,14 +161,6 @@ pub fn private_folder(dir: &Path) -> Result<File, StoreError> {
     // A volume may belong to somebody else; its files are private all the same.
     let _ = fs::set_permissions(dir, Permissions::from_mode(0o700));
     lock(dir)
-}
-
-/// As `File::create`, for this user alone.
-///
-/// # Errors
-/// The system's.
-pub fn private_file(path: &Path) -> io::Result<File> {
-    OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)
 }
 
 fn lock(dir: &Path) -> Result<File, StoreError> {

@@ -21,7 +21,8 @@ mod segments;
 mod shortage;
 mod snapshots;
 
-pub use disk::{Disk, Expect, private_file, private_folder, write_whole};
+pub use crate::load::shelf::private_file;
+pub use disk::{Disk, Expect, private_folder, write_whole};
 pub use journal::Journal;
 pub(crate) use journal::timings;
 

@@ -9,7 +9,8 @@ use hyperscale_core::journal::segment::{self, Header};
 use hyperscale_core::wire::codec::CodecError;
 
 use super::StoreError;
-use super::disk::{private_file, sync_dir};
+use super::disk::sync_dir;
+use super::private_file;
 
 /// A segment that has grown beyond this is followed by a new one, bytes.
 const SEGMENT_BYTES: u64 = 16 << 20;
