@@ -11,10 +11,11 @@
 //! | a retired seat is no member any more | unseat it |
 //! | a sound seat does not vote yet | wait |
 //! | none is sound, or fewer than three and there are machines for three | seat one |
-//! | a seat's machine leaves and one is sound, or it is lost and three are | retire it |
+//! | a seat's machine leaves and one is sound | retire it |
+//! | one is lost, and three are sound or the sound are no majority | retire it |
 //!
-//! A machine is *lost* after `replace_after` of silence under one leader, or as soon as it is silent
-//! and a newer one has its address. A seat is *sound* unless it is retired, lost or leaving.
+//! A machine is *lost* after `replace_after` of silence under one leader, or as soon as it is
+//! silent and a newer one has its address. A seat is *sound* unless it is retired, lost or leaving.
 //!
 //! Does not do: change a group. Machines tell their nodes what the roster says, and
 //! `consensus/configuration` makes each change safe, whatever is decided here.
@@ -145,8 +146,7 @@ impl Look<'_> {
         let seat = spares.first().map(|id| (*id, Step::Seat(tier)));
         let Some((first, _)) = seats.first() else { return seat };
         let leader = seats.iter().find_map(|(id, _)| self.leading(*id, tier));
-        let stay = seats.iter().filter(|(id, _)| !(self.is_leaving(*id) && self.is_silent(*id)));
-        let is_given_up = leader.is_none() && stay.count() <= seats.len() / 2;
+        let is_given_up = leader.is_none() && self.is_given_up(tier, &seats);
         let is_deserted = pool().all(|(id, one)| one.only_works || self.has_left(id));
         if tier == Tier::Managers && (is_given_up || is_deserted) {
             return Some((*first, Step::Dissolve));
@@ -175,8 +175,23 @@ impl Look<'_> {
         }
         // One that was lost may be back just as its successor has come.
         let surplus = sound.get(VOTERS);
-        let goes = unsound.iter().find(|(id, _)| self.is_leaving(*id) || sound.len() >= VOTERS);
+        // Nobody else can leave while those that would stay are no quorum.
+        let lost = unsound.iter().filter(|(id, _)| !self.is_leaving(*id)).count();
+        let is_dispensable = sound.len() >= VOTERS || lost >= sound.len();
+        let goes = unsound.iter().find(|(id, _)| self.is_leaving(*id) || is_dispensable);
         goes.or(surplus).map(|(id, _)| (*id, Step::Retire(tier)))
+    }
+
+    /// Whether operators removed so many silent voters that the others are no quorum. A seat that
+    /// was still joining is of no help, so voters are those of the member that knows most.
+    fn is_given_up(&self, tier: Tier, seats: &[(NodeId, Seat)]) -> bool {
+        let views = seats.iter().filter_map(|(id, _)| self.said(*id)?.of(tier)?.group.as_ref());
+        let known = views.filter(|view| !view.members.is_empty());
+        let newest = known.max_by_key(|view| (view.term, view.committed));
+        let votes = |seat: &Seat| newest.is_none_or(|of| of.members.contains(&(seat.node, true)));
+        let voters: Vec<_> = seats.iter().filter(|(_, seat)| votes(seat)).collect();
+        let gone = voters.iter().filter(|(id, _)| self.is_leaving(*id) && self.is_silent(*id));
+        gone.count() >= voters.len().div_ceil(2).max(1)
     }
 
     /// Who could be seated, first those of datacenters with the fewest seats.

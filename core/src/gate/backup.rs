@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::ledger::GateLedger;
+use super::ledger::{GateLedger, abandon};
 use crate::consensus::ConsensusConfig;
 use crate::ids::{Boot, LogIndex, NodeId};
 use crate::journal::{RecoverError, Recovered};
@@ -46,7 +46,7 @@ impl Backup {
     #[must_use]
     pub fn reincarnated(self, time: WallTime) -> Self {
         let mut ledger = self.ledger.restored();
-        ledger.abandon(self.index, time);
+        abandon(&mut ledger, self.index, time);
         Self { index: LogIndex::new(self.index.get().saturating_add(LEAP)), ledger }
     }
 

@@ -38,13 +38,20 @@ use sessions::SessionTable;
 /// The ledger.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct GateLedger {
-    jobs: JobTable,
+    /// With what is remembered of those that have left the history.
+    pub(super) jobs: JobTable,
     keys: BoundedMap<String, Key, KEYS_MAX>,
     /// Keys of jobs below this one have been there for so long.
     aged: (JobId, Duration),
     sessions: SessionTable,
     /// Machines, tokens and policies.
     pub directory: Directory,
+}
+
+/// The group of a ledger is gone as of this entry: so are sessions, and whatever had not ended.
+pub(super) fn abandon(ledger: &mut GateLedger, index: LogIndex, time: WallTime) {
+    ledger.sessions = SessionTable::default();
+    ledger.jobs.abandon(index, time);
 }
 
 impl GateLedger {
@@ -134,17 +141,6 @@ impl GateLedger {
     pub fn restored(mut self) -> Self {
         self.jobs.on_read();
         self
-    }
-
-    /// The jobs, with what is remembered of those that have left the history.
-    pub(super) fn table(&self) -> &JobTable {
-        &self.jobs
-    }
-
-    /// Its group is gone as of this entry: so are sessions, and whatever had not ended.
-    pub(super) fn abandon(&mut self, index: LogIndex, time: WallTime) {
-        self.sessions = SessionTable::default();
-        self.jobs.abandon(index, time);
     }
 
     /// Changes the state by one committed entry.

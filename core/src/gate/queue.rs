@@ -423,7 +423,7 @@ fn order(ledger: &GateLedger, is_held: impl Fn(JobId, &Job) -> bool) -> Vec<JobI
         jobs.sort_by_key(|(id, _)| (Reverse(rank(ledger, *id)), *id));
     }
     let mut last: BTreeMap<&Tenant, LogIndex> = BTreeMap::new();
-    for (tenant, turn) in ledger.table().turns().filter(|(of, _)| tenants.contains_key(of)) {
+    for (tenant, turn) in ledger.jobs.turns().filter(|(of, _)| tenants.contains_key(of)) {
         let newest = last.entry(tenant).or_default();
         *newest = turn.max(*newest);
     }

@@ -7,10 +7,12 @@
     missing_docs
 )]
 
+mod absurd;
 mod frame;
 mod gate;
 mod golden;
 mod journal;
+mod machines;
 mod manager;
 mod pacer;
 mod plan_shares;

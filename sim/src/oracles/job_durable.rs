@@ -1,12 +1,13 @@
-//! job-durable: an acknowledged job exists in every later committed state, until as many have
-//! ended after it as gates keep.
+//! job-durable: an acknowledged job exists in every later committed state, until the history is
+//! full, it is the oldest of its tenant there, and that tenant has had its share after it.
 //!
-//! Watches what clients were told, and the ledger of every gate. Holds the ends of jobs. Speaks at
-//! every look, and whenever a process dies or starts.
+//! Watches what clients were told, and the ledger of every gate. Holds the tenants and the ends
+//! of jobs. Speaks at every look, and whenever a process dies or starts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use hyperscale_core::gate::GateCommand;
+use hyperscale_core::api::Tenant;
+use hyperscale_core::gate::{GateCommand, GateLedger};
 use hyperscale_core::ids::{JobId, LogIndex, Lsn};
 use hyperscale_core::invariant::Inv;
 
@@ -17,6 +18,7 @@ use crate::ids::HostIx;
 pub(super) struct JobDurable {
     /// The first entry that was to end each job.
     ends: BTreeMap<JobId, LogIndex>,
+    tenants: BTreeMap<JobId, Tenant>,
 }
 
 impl Oracle for JobDurable {
@@ -25,6 +27,8 @@ impl Oracle for JobDurable {
     fn on_gate_entry(&mut self, _: &View<'_>, entry: GateEntry<'_>) -> Judgement {
         if let GateCommand::EndJob { job, .. } = entry.command {
             self.ends.entry(*job).or_insert(entry.chosen.index);
+        } else if let GateCommand::Create { tenant, .. } = entry.command {
+            self.tenants.insert(JobId::new(entry.chosen.index.get()), tenant.clone());
         }
         Ok(())
     }
@@ -47,14 +51,27 @@ impl Oracle for JobDurable {
             let created = LogIndex::new(job.get());
             for (_, gate) in view.gates().filter(|(acted, _)| *acted >= created) {
                 view.judge(1);
-                let later =
-                    |end: &LogIndex| gate.jobs().filter(|(_, job)| job.ended > Some(*end)).count();
-                let is_old = |end| later(end) >= view.case.gate.retention.jobs;
-                if gate.ledger().job(*job).is_none() && !self.ends.get(job).is_some_and(is_old) {
+                let (ledger, kept) = (gate.ledger(), view.case.gate.retention.jobs);
+                if ledger.job(*job).is_none() && !self.is_old(ledger, *job, kept) {
                     return broken(Self::INV, format!("{job:?} was acknowledged and is gone"));
                 }
             }
         }
         Ok(())
+    }
+}
+
+impl JobDurable {
+    /// Whether a ledger that keeps so many ended jobs may have forgotten this one.
+    fn is_old(&self, ledger: &GateLedger, id: JobId, kept: usize) -> bool {
+        let (Some(end), Some(tenant)) = (self.ends.get(&id), self.tenants.get(&id)) else {
+            return false;
+        };
+        let history = || ledger.jobs().filter_map(|(_, job)| Some((job.ended?, &job.tenant)));
+        let is_oldest = history().all(|(at, of)| of != tenant || at > *end);
+        let is_own = |job: &JobId| self.tenants.get(job) == Some(tenant);
+        let own = self.ends.iter().filter(|(job, at)| *at >= end && is_own(job)).count();
+        let tenants = self.tenants.values().collect::<BTreeSet<_>>().len();
+        history().count() >= kept && is_oldest && own * tenants >= kept
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn serve(
         Admin::Directory(known) if known == ledger.directory.version => AdminReply::Done,
         Admin::Directory(_) => AdminReply::Directory(directory()),
         Admin::Survey => AdminReply::Survey(directory(), autopilot.survey(cx.now())),
-        Admin::Tenant(job) => AdminReply::Tenant(ledger.table().tenant(job).cloned()),
+        Admin::Tenant(job) => AdminReply::Tenant(ledger.jobs.tenant(job).cloned()),
         Admin::CheckIn(machine, said) => {
             autopilot.on_check_in(cx, replica, machine, *said);
             AdminReply::Done

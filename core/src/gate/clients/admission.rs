@@ -90,7 +90,7 @@ impl Admission {
         } else if jobs.health.is_empty() {
             Some(Refusal::NotReady)
         } else if is_new {
-            let excess = || quota::excess(ledger.table(), &ledger.directory, &tenant, &plan);
+            let excess = || quota::excess(&ledger.jobs, &ledger.directory, &tenant, &plan);
             let denied = denial(&targets, &plan).or_else(excess).map(Refusal::Denied);
             denied.or_else(|| jobs.health.refusal(now, &plan))
         } else {

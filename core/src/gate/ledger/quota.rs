@@ -24,9 +24,8 @@ pub(in crate::gate) fn excess(
         let who = tenant.map_or("the cluster".to_owned(), |name| format!("tenant {name}"));
         caps.into_iter().find_map(|(what, most, has, more)| {
             let most = most.filter(|most| has + more > u64::from(*most))?;
-            Some(format!(
-                "{who} may have {most} {what} at a time: {has} run or wait, and this plan adds {more}"
-            ))
+            let cap = format!("{who} may have {most} {what} at a time");
+            Some(format!("{cap}: {has} run or wait, and this plan adds {more}"))
         })
     })
 }

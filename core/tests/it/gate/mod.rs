@@ -9,6 +9,7 @@ mod history;
 mod overtaken;
 mod owners;
 mod parts;
+mod policies;
 mod random;
 mod restart;
 mod routing;
