@@ -100,8 +100,26 @@ impl Case {
         );
         case.jobs
             .extend(jobs::rested(streams, case.calm_from).filter(|_| !Class::is_sparse(streams)));
+        case.jobs.extend(case.rivals());
         case.clients = case.jobs.len() as u16;
         case
+    }
+
+    /// Where every run takes a core, jobs come together once faults have long stopped, each of
+    /// which wants all cores but one. Gates do not see that in time; the datacenter has to.
+    fn rivals(&self) -> Vec<JobSpec> {
+        let cores: u16 = self.cores.iter().sum();
+        let is_tight = self.room == 1 && self.layout.datacenters().len() == 1;
+        let are_taken = self.gate.admission.jobs_running_max > 1 && !self.has(Class::Skew);
+        if !is_tight || !are_taken || !(3..=12).contains(&cores) {
+            return Vec::new();
+        }
+        let patience = self.manager.alone_after + self.gate.session_ttl;
+        let at = self.calm_from + patience.as_nanos() as u64 + 3_000 * MS;
+        let plan = plans::abreast(cores - 1);
+        let job =
+            |n| JobSpec { at, key: format!("rival-{n}"), plan: plan.clone(), cancel_at: None };
+        (0..3).map(job).collect()
     }
 
     /// What `seed` draws beside its layout.

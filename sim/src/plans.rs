@@ -279,6 +279,13 @@ pub fn steady(rate: u64, seconds: u64) -> Plan {
     }
 }
 
+/// So many small workflows at the same time.
+pub fn abreast(count: u16) -> Plan {
+    let plan = steady(2, 2);
+    let one = |ix| Workflow { name: format!("beside-{ix}"), ..plan.workflows[0].clone() };
+    Plan { workflows: bounded((0..count).map(one).collect()), ..plan.clone() }
+}
+
 /// Three workflows, one after the other; the last runs whatever becomes of the second.
 pub fn chain() -> Plan {
     let mut plan = steady(20, 9);
