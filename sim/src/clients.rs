@@ -15,8 +15,8 @@ use hyperscale_core::ids::{CallId, WorkflowIx};
 use hyperscale_core::input::Input;
 
 use crate::case::Case;
-use crate::faults::{Fault, strange};
-use crate::host::Host;
+use crate::faults::{Fault, lies, strange};
+use crate::hosts::Hosts;
 use crate::ids::{ClientIx, HostIx, Place};
 use crate::jobs::{SideQuestion, SideRequest};
 use crate::network::{Cargo, Flight};
@@ -149,17 +149,18 @@ impl Clients {
         gates.map(|gate| (gate, self.call_aside("aside", command.clone()))).collect()
     }
 
-    /// What a fault makes others say to a living process: strangers, and far too many clients.
-    pub fn disturb(&mut self, stage: &mut Stage, host: &Host, fault: &Fault) -> Vec<Input> {
-        let Some(node) = host.node() else { return Vec::new() };
+    /// What a fault makes others say to a living process: strangers, liars, far too many clients.
+    pub fn disturb(&mut self, stage: &mut Stage, hosts: &Hosts, fault: &Fault) -> Vec<Input> {
         match fault {
-            Fault::Accost { host, bits } => {
+            Fault::Accost { host, bits } if let Some(node) = hosts[*host].node() => {
                 let (own, role) = (stage.case.stranger(), stage.case.layout.role(*host));
                 let said = node.group().and_then(|view| strange(own, role, &view, *bits));
                 stage.tally.strangers += u64::from(said.is_some());
-                said.into_iter().collect()
+                let now = (hosts[*host].local(stage.now()), stage.case.lease.drift_ppm);
+                // The stranger comes last: a lie fits what its victim knows at this step.
+                lies(hosts, *host, (own.node_id(), now), *bits).into_iter().chain(said).collect()
             }
-            Fault::Slow { slowness, .. } => {
+            Fault::Slow { host, slowness } if hosts[*host].node().is_some() => {
                 stage.tally.slowness += 1;
                 let sampled = Input::Sampled(slowness.sample(stage.now()));
                 let calls = slowness.questions().map(|command| self.call_aside("many", command));

@@ -3,12 +3,14 @@
 //! Every class draws from its own streams, keyed by node, so that switching one off moves no fault
 //! of another.
 
+mod lies;
 mod overload;
 mod schedule;
 mod shapes;
 mod strangers;
 mod wear;
 
+pub use lies::{FORGED, lies};
 pub use overload::Slowness;
 pub use schedule::schedule;
 pub use strangers::strange;
@@ -105,7 +107,7 @@ classes! {
     Skew = "skew", 300_000;
     /// The machines of workers run out of processor or memory.
     Strain = "strain", 420_000;
-    /// A node that is no member of a group talks to its members.
+    /// A node that is no member of a group talks to its members, and others lie to its leader.
     Stranger = "stranger", 300_000;
     /// Stored files are lost, or bits of them turn.
     Spoil = "spoil", 450_000;
@@ -337,7 +339,7 @@ pub enum Fault {
         /// How long the process stays dead then.
         down: u64,
     },
-    /// A node that is no member says something to one.
+    /// A node that is no member says something to one; if that leads, it is lied to as well.
     Accost {
         /// To which.
         host: HostIx,

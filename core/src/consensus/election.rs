@@ -88,6 +88,11 @@ impl Election {
         self.leader
     }
 
+    /// This member if it leads, or a leader that it has heard within its silence.
+    pub(super) fn living_leader(&self, now: Instant, me: Member) -> Option<Member> {
+        self.leading().map(|_| me).or(self.leader).filter(|_| self.is_bound(now))
+    }
+
     /// What this node holds as the leader of the present term, if it is that.
     pub(super) fn leading(&self) -> Option<&LeaderState> {
         match &self.role {

@@ -172,7 +172,8 @@ impl<C: Command> Raft<C> {
         if self.takes_part && trust::is_rival(state, from, &msg) {
             self.withdraw(cx, FOUNDED_TWICE, msg.to);
         }
-        if !self.takes_part || !trust::is_believed(state, from, &msg) {
+        let leader = self.election.living_leader(cx.now(), state.me());
+        if !self.takes_part || !trust::is_believed(state, leader, from, &msg) {
             return cx.count(Stat::MessageForeign);
         }
         if self.durability.pace() == Pace::Stalled {

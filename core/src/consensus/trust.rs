@@ -2,8 +2,9 @@
 //!
 //! A disk that the log names is believed under its own node. One that the log does not name may
 //! yet lead: a member that lags has not heard of the change that let it in, and must follow it and
-//! vote for it all the same. Such a disk is believed if its node is a configured peer. Everybody
-//! else is a stranger: what a stranger says changes nothing and is not answered.
+//! vote for it all the same. Such a disk is believed if its node is a configured peer, but not
+//! against a leader that lives: who is about to join, or was removed, is a peer too. Everybody else
+//! is a stranger: what a stranger says changes nothing and is not answered.
 //!
 //! | body | believed from |
 //! |---|---|
@@ -15,7 +16,8 @@
 //! | `TransferNow`, `ReadAt`, Remind | the leader that is followed |
 //!
 //! Terms are reached by elections, one at a time: one further ahead than a member can have missed
-//! is refused. Does not do: prove that a node is the one that it says it is.
+//! is refused. Does not do: prove that a node is the one that it says it is, or bear a member that
+//! lies: one that says it leads is followed.
 
 use super::command::Command;
 use super::state::State;
@@ -31,9 +33,10 @@ pub(super) struct Speaker {
 }
 
 /// Whether a message that came from `from` is one that this disk listens to. Which bodies it takes
-/// from whom is judged by their handlers.
+/// from whom is judged by their handlers. `leader`: who is known to lead at this instant.
 pub(super) fn is_believed<C: Command>(
     state: &State<C>,
+    leader: Option<Member>,
     from: NodeId,
     msg: &GroupMessage<C>,
 ) -> bool {
@@ -46,7 +49,8 @@ pub(super) fn is_believed<C: Command>(
         let is_ours = msg.group == GroupId::default() || msg.group == state.group();
         return is_ours && (is_mine || msg.to == DiskId::default());
     }
-    is_mine && knows(state, msg.from) && is_reachable(state, msg.term) && is_ours(state, msg)
+    let is_known = knows(state, leader, msg.from);
+    is_mine && is_known && is_reachable(state, msg.term) && is_ours(state, msg)
 }
 
 /// Whether a configured peer leads another group that has this node for a member: the group here
@@ -54,13 +58,21 @@ pub(super) fn is_believed<C: Command>(
 pub(super) fn is_rival<C: Command>(state: &State<C>, from: NodeId, msg: &GroupMessage<C>) -> bool {
     msg.group != state.group()
         && matches!(msg.body, Body::Append { .. })
-        && state.is_alone()
-        && state.config().peers.contains(&from)
+        && msg.from.node == from
+        && may_outrank(state, from)
 }
 
-fn knows<C: Command>(state: &State<C>, speaker: Member) -> bool {
+/// The only voter always leads, also on a disk that is an old copy or a second founder's: it can
+/// hear of the real group only from a peer.
+fn may_outrank<C: Command>(state: &State<C>, node: NodeId) -> bool {
+    let config = state.config();
+    state.is_alone() && config.peers.contains(&node) && !config.retired.contains(&node)
+}
+
+fn knows<C: Command>(state: &State<C>, leader: Option<Member>, speaker: Member) -> bool {
     match state.log().named(speaker.disk) {
         Some(member) => member == speaker,
+        None if leader.is_some_and(|known| known != speaker) => may_outrank(state, speaker.node),
         None => state.config().peers.contains(&speaker.node),
     }
 }

@@ -75,7 +75,7 @@ impl<'a> Open<'a> {
         let outcome = match end.end {
             RunEnd::Completed => RunOutcome::Completed,
             RunEnd::Stopped => RunOutcome::Stopped,
-            RunEnd::Failed { reason } => RunOutcome::Failed { reason },
+            RunEnd::Failed { reason } => RunOutcome::Failed { reason }.clipped(),
         };
         let at = end.plan_time.unwrap_or(self.run.joined).max(self.run.joined);
         let until = match (&outcome, self.workflow.planned_span()) {

@@ -26,7 +26,7 @@ use super::runs::Runs;
 use super::scheduling::Assigned;
 use super::sync::PartReporter;
 use super::verdicts::answer;
-use super::{reservations, saving};
+use super::{credence, reservations, saving};
 use crate::config::ManagerConfig;
 use crate::ids::{Fence, JobId, LogIndex, NodeId, PartId, ShardId, WorkflowIx};
 use crate::invariant::{Inv, Violation};
@@ -138,13 +138,13 @@ impl Leader {
                 gate::on_offer(cx, log, sync, Offered { from, offer, home, is_draining })
             }
             ToManager::Begin(begin) => {
-                let then = gate::on_begin(cx, ledger, sync, from, &begin);
+                let then = gate::on_begin(cx, log, sync, from, &begin);
                 if let Then::Propose(ManagerCommand::Begin { part, .. }) = then {
                     self.deadlines.start(part.job, cx.now().after(begin.start_in));
                 }
                 then
             }
-            ToManager::CancelPart(cancel) => gate::on_cancel(cx, ledger, sync, from, &cancel),
+            ToManager::CancelPart(cancel) => gate::on_cancel(cx, log, sync, from, &cancel),
             ToManager::Withdraw(withdrawn) => gate::on_withdrawn(cx, ledger, &withdrawn),
             ToManager::Schedule(said) => {
                 let elapsed = self.deadlines.elapsed(said.part.job, cx.now());
@@ -237,11 +237,14 @@ impl Leader {
         }
     }
 
-    fn on_report(&mut self, cx: &mut Cx<'_>, log: &mut Log, from: NodeId, report: Report) {
+    fn on_report(&mut self, cx: &mut Cx<'_>, log: &mut Log, from: NodeId, mut report: Report) {
         // What is about to be committed of a run stays as it was proposed.
         let is_ending = log.in_flight().contains(&Intent::EndRun(report.run.shard));
         if is_ending || !worker::is_open(log, (from, report.boot), report.run) {
             return cx.count(Stat::ReportStale);
+        }
+        if !credence::takes_report(cx.now(), log.ledger(), &self.runs.leases, &mut report) {
+            return cx.count(Stat::MessageForeign);
         }
         let (run, key) = (report.run, WorkflowKey::of(report.run.shard));
         self.sync.pressure.on_report(cx);
@@ -272,10 +275,10 @@ impl Leader {
         match command {
             ManagerCommand::Accept { part, gate, fence, .. }
             | ManagerCommand::Begin { part, gate, fence } => {
-                self.on_part_asked(cx, log, *gate, *part, *fence);
+                self.on_part_asked(cx, log, (*gate, *part, *fence), command);
             }
             ManagerCommand::Cancel { part, gate, fence, .. } => {
-                self.on_part_asked(cx, log, *gate, *part, *fence);
+                self.on_part_asked(cx, log, (*gate, *part, *fence), command);
                 return self.stop(cx, log, job);
             }
             ManagerCommand::Fail { .. } => {
@@ -331,15 +334,14 @@ impl Leader {
         &mut self,
         cx: &mut Cx<'_>,
         log: &Log,
-        gate: NodeId,
-        part: PartId,
-        fence: Fence,
+        (gate, part, fence): (NodeId, PartId, Fence),
+        wish: &ManagerCommand,
     ) {
         if log.ledger().part(part).is_some() {
             self.watch(cx, log, part.job);
             self.report(cx, log, part.job);
         } else if let Then::Answer { part, fence, phase } =
-            gate::missing(cx, log.ledger(), (part, fence))
+            gate::missing(cx, log.ledger(), (part, fence), wish)
         {
             self.sync.answer(cx, log, gate, (part, fence), phase);
         }

@@ -94,6 +94,8 @@ pub(super) struct Heard {
     is_doubted: bool,
     /// Since when it is listed as waiting although it is confirmed, and as what then.
     pub(super) unheeding: Option<(Instant, RunBeat)>,
+    /// Its worker has said of it what cannot be.
+    pub(super) is_distrusted: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -124,13 +126,13 @@ pub(super) enum Due {
 /// Every open run and every running workflow's clock.
 #[derive(Clone, Debug)]
 pub(super) struct Leases {
-    config: LeaseConfig,
+    pub(super) config: LeaseConfig,
     /// An arrival may start so late.
     pub(super) late_max: Duration,
     wait: Duration,
     grants: Grantor,
     runs: BTreeMap<ShardId, Lease>,
-    clocks: BTreeMap<WorkflowKey, PlanClock>,
+    pub(super) clocks: BTreeMap<WorkflowKey, PlanClock>,
     timers: Timers<Key>,
 }
 
@@ -177,12 +179,14 @@ impl Leases {
             lease.heard.from = run.saved.as_ref().and_then(|saved| saved.seen_from);
             lease.was_confirmed = true;
             self.grants.inherit(id, cx.now(), run.ttl);
+            self.clocks.entry(WorkflowKey::of(id.shard)).and_modify(|of| of.expect(id.shard.shard));
         }
     }
 
     /// The shard's run ended.
     pub(super) fn close(&mut self, shard: ShardId) -> Option<Lease> {
         self.timers.cancel(&Key::Doubt(shard));
+        self.clocks.entry(WorkflowKey::of(shard)).and_modify(|of| of.on_silent(shard.shard));
         let lease = self.runs.remove(&shard)?;
         self.grants.forget(lease.run);
         Some(lease)
@@ -197,21 +201,18 @@ impl Leases {
     /// Fixes plan time: it is `plan` now.
     pub(super) fn start_clock(&mut self, now: Instant, key: WorkflowKey, plan: PlanTime) {
         self.timers.set(Key::Advance(key), now.after(ADVANCE_EVERY));
-        let clock = PlanClock { at: now, plan, is_recovered: false, behind: None };
-        self.clocks.insert(key, clock);
+        self.clocks.insert(key, PlanClock::new(now, plan));
     }
 
     /// Takes over plan time from an earlier life.
     pub(super) fn recover_clock(&mut self, now: Instant, key: WorkflowKey, plan: PlanTime) {
         self.start_clock(now, key, plan);
-        if let Some(clock) = self.clocks.get_mut(&key) {
-            clock.is_recovered = true;
-        }
+        self.clocks.insert(key, PlanClock::recovered(now, plan));
     }
 
     /// Plan time of a workflow; `None` before its start and after its end.
     pub(super) fn plan_time(&self, key: WorkflowKey, now: Instant) -> Option<PlanTime> {
-        self.clocks.get(&key).map(|clock| clock.plan.after(now.since(clock.at)))
+        self.clocks.get(&key).map(|clock| clock.read(now))
     }
 
     /// How far apart the shards of a workflow started, as far as their heartbeats showed.
@@ -270,8 +271,8 @@ impl Leases {
         });
         let is_original = lease.is_original;
         let clock = self.clocks.get_mut(&WorkflowKey::of(beat.run.shard));
-        if let (true, Some(clock), Some(reported)) = (is_first, clock, beat.plan_time) {
-            clock.on_first_reported(now, reported.after(now.since(at)), is_original);
+        if let Some(clock) = clock.filter(|_| is_first || before.is_none()) {
+            clock.on_first_listed((now, at), beat, is_original);
         }
     }
 
@@ -325,6 +326,11 @@ impl Leases {
         if let Some(lease) = self.runs.get_mut(&shard) {
             lease.growth.is_frozen = is_frozen;
         }
+    }
+
+    /// The shard's run is confirmed no more, and is lost once its lease is over.
+    pub(super) fn distrust(&mut self, shard: ShardId) {
+        self.runs.entry(shard).and_modify(|lease| lease.heard.is_distrusted = true);
     }
 
     /// The shard's run begins nothing more from its next confirmation on. Whether what it has open
@@ -451,10 +457,11 @@ impl Lease {
         })
     }
 
-    /// Whether its worker is heard and does not hear: the run is lost once its lease is over.
+    /// Whether its worker does not hear or is not believed: the run is lost when its lease ends.
     pub(super) fn is_deaf(&self) -> bool {
         let waited = self.heard.listed.zip(self.heard.unheeding);
-        waited.is_some_and(|(listed, (since, _))| listed.at.since(since) > DEAF_AFTER)
+        self.heard.is_distrusted
+            || waited.is_some_and(|(listed, (since, _))| listed.at.since(since) > DEAF_AFTER)
     }
 
     /// VUs at a plan time; in an open loop those that an arrival keeps busy, by the newest

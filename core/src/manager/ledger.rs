@@ -76,7 +76,7 @@ impl ManagerLedger {
                         known.obey(*gate, *fence);
                         requests::cancel(known, *workflow, *everything)
                     }
-                    None => self.bury_unseen(*part, *fence),
+                    None => None,
                 }
             }
             ManagerCommand::Split { part, workflow, shards } => {

@@ -20,6 +20,7 @@
 //! | `departure` | when this node may leave |
 //! | `saving` | when what open runs have measured is committed |
 //! | `endings`, `stats` | what a run and a workflow contributed, and what is declared missing |
+//! | `credence`, `plan_clock` | what is believed of a worker |
 //! | `sync`, `windows`, `verdicts`, `pressure` | what gates and workers are told, and how often |
 //! | `deadlines`, `timeouts` | job time and what it ends |
 //! | `story` | what is logged |
@@ -30,6 +31,7 @@
 mod accepting;
 mod capacity;
 mod ceilings;
+mod credence;
 mod deadlines;
 mod departure;
 mod dispatch;

@@ -8,6 +8,7 @@
 //!
 //! Invariants: run-exclusive, cancel-bounded, no-resurrection, counted-once.
 
+use super::credence::{self, Credence};
 use super::endings::{Open, Unissued, end_lost, end_unissued};
 use super::handlers::worker::{is_later, is_open};
 use super::handover::Handover;
@@ -124,11 +125,16 @@ impl Runs {
         cx: &mut Cx<'_>,
         log: &mut Log,
         from: NodeId,
-        end: Final,
+        mut end: Final,
     ) -> Option<LastWord> {
-        let (boot, run, at) = (end.boot, end.run, end.plan_time);
+        let (boot, run) = (end.boot, end.run);
         if is_later(log, run) {
             cx.count(Stat::MessageStale);
+            return None;
+        }
+        let lease = self.leases.lease(run.shard).filter(|lease| lease.run == run);
+        if lease.is_some_and(|lease| lease.worker != from || lease.heard.is_distrusted) {
+            cx.count(Stat::MessageForeign);
             return None;
         }
         if !is_open(log, (from, boot), run) {
@@ -140,10 +146,23 @@ impl Runs {
         if log.in_flight().contains(&Intent::EndRun(run.shard)) {
             return None;
         }
+        let open = Open::of(log.ledger(), &self.leases, run.shard)?;
+        match credence::judge(cx.now(), &open, &self.leases, &mut end) {
+            Credence::Believed => {}
+            Credence::Undecided => return None,
+            Credence::Refused(why) => {
+                cx.count(Stat::MessageForeign);
+                tracing::warn!(worker = %from, ?run, why, "the end of a run is not believed");
+                // Nor is it believed to have stopped.
+                self.leases.distrust(run.shard);
+                end_unissued(cx, log, &self.leases, run.shard, Unissued::Vacated(why));
+                return None;
+            }
+        }
         let state = log.ledger().workflow(WorkflowKey::of(run.shard));
         let wanted = state.is_some_and(|state| state.status != WorkflowStatus::Cancelling);
-        let is_stopped = end.end == RunEnd::Stopped;
-        let command = Open::of(log.ledger(), &self.leases, run.shard)?.finished(end, wanted);
+        let (is_stopped, at) = (end.end == RunEnd::Stopped, end.plan_time);
+        let command = open.finished(end, wanted);
         let ManagerCommand::EndRun { ceiling, .. } = command else { return None };
         if !log.propose(cx, command) {
             return None;
@@ -200,10 +219,12 @@ impl Runs {
             RunOutcome::Vacated { .. } => scheduling.dispatch.on_failed(shard, lease.worker),
             RunOutcome::Lost => {
                 cx.count(Stat::RunLost);
+                let worker = lease.worker;
                 if lease.is_deaf() {
-                    let worker = lease.worker;
-                    tracing::warn!(%worker, ?run, "a worker beats and hears nothing");
                     scheduling.dispatch.on_failed(shard, worker);
+                }
+                if lease.is_deaf() && !lease.heard.is_distrusted {
+                    tracing::warn!(%worker, ?run, "a worker beats and hears nothing");
                 }
             }
         }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use super::models::{Shard, StopCause, WorkflowState};
 use crate::ids::WorkflowIx;
-use crate::plan::{PlanTime, Step, Stop, Work, Workflow};
+use crate::plan::{PlanTime, Work, Workflow};
 use crate::report::{Early, Loss, LossKind, WorkflowResult, WorkflowStatus, clipped};
 use crate::stats::Totals;
 
@@ -93,7 +93,7 @@ pub(super) fn conclude(
 
 /// Why a workflow had nothing more to do, where that is not what was planned.
 fn early(planned: &Workflow, done: u64, dropped: u64) -> Option<Early> {
-    let may_give_up = planned.flow.iter().any(|step| matches!(step, Step::Stop(Stop::Vu)));
+    let may_give_up = planned.may_give_up();
     let is_short = planned.executor.work() == Work::Timed || dropped > 0;
     match planned.rows {
         Some(rows) if !may_give_up || done >= rows => Some(Early::Rows),

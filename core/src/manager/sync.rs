@@ -117,7 +117,8 @@ impl PartReporter {
         }
     }
 
-    fn receiver(&self, part: &Part) -> NodeId {
+    /// The gate that hears of a part.
+    pub(super) fn receiver(&self, part: &Part) -> NodeId {
         let heard = self.gates.get(&part.id.job).filter(|(fence, _)| *fence >= part.fence);
         heard.map_or(part.gate, |(_, gate)| *gate)
     }

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::model::Workflow;
-use super::step::{RequestStep, Rule, Step};
+use super::step::{RequestStep, Rule, Step, Stop};
 
 /// A step with its bodies; only blocks have any.
 #[derive(Clone, Debug)]
@@ -44,6 +44,11 @@ impl Workflow {
     /// The requests of the flow, each once, in the order of `Totals::steps`.
     pub fn requests(&self) -> impl Iterator<Item = &RequestStep> + Clone {
         self.flow.iter().filter_map(Step::request)
+    }
+
+    /// Whether a VU may end before its time or its iterations are over.
+    pub fn may_give_up(&self) -> bool {
+        self.flow.contains(&Step::Stop(Stop::Vu))
     }
 
     /// The names of its groups, in the order of `Totals::groups`.

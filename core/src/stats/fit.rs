@@ -21,6 +21,15 @@ impl Totals {
         fit(&mut [self], TOTALS_CELLS_MAX);
     }
 
+    /// Makes a peer's totals as coarse as they say they are, which `fit` relies on, and lets them
+    /// fit. Whether there is such a coarseness.
+    pub fn refit(&mut self) -> bool {
+        let coarse = std::mem::take(&mut self.coarse);
+        self.coarsen(coarse);
+        self.fit();
+        coarse <= COARSEST
+    }
+
     /// Joins buckets so that a value is known to `2^coarse / 1024` of itself.
     pub fn coarsen(&mut self, coarse: u8) {
         if coarse <= self.coarse {

@@ -8,6 +8,7 @@ mod endings;
 mod failover;
 mod fleet;
 mod histories;
+mod lies;
 mod parts;
 mod rig;
 mod scaling;

@@ -17,20 +17,20 @@ use crate::layout::Role;
 pub fn strange(own: HostIx, role: Role, view: &GroupView, bits: u64) -> Option<Input> {
     let from = own.node_id();
     let stranger = Member { node: from, disk: DiskId::new(bits | 1) };
-    let msg = match role {
-        Role::Gate => said::<GateCommand>(stranger, view, bits),
-        Role::Manager(_) => said::<ManagerCommand>(stranger, view, bits),
-        Role::Worker(_) => return None,
-    };
-    Some(Input::Received { from, msg: Box::new(msg) })
-}
-
-fn said<C: Command>(from: Member, view: &GroupView, bits: u64) -> Message {
     let term = match bits >> 8 & 3 {
         0 => view.term,
         1 | 2 => view.term.next(),
         _ => Term::new(u64::MAX),
     };
+    let msg = match role {
+        Role::Gate => said::<GateCommand>(stranger, view, term, bits),
+        Role::Manager(_) => said::<ManagerCommand>(stranger, view, term, bits),
+        Role::Worker(_) => return None,
+    };
+    Some(Input::Received { from, msg: Box::new(msg) })
+}
+
+pub(super) fn said<C: Command>(from: Member, view: &GroupView, term: Term, bits: u64) -> Message {
     let (group, to, body) = (view.group, view.me.disk, body(from, view, term, bits));
     C::message(consensus::Message { group, from, to, term, silence: Default::default(), body })
 }

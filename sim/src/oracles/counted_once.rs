@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 
 use hyperscale_core::ids::PartId;
 use hyperscale_core::invariant::Inv;
-use hyperscale_core::report::PartResult;
+use hyperscale_core::report::{PartResult, WorkflowResult};
 use hyperscale_core::stats::Totals;
 use hyperscale_core::wire::{Message, PartPhase};
 
 use super::{Judgement, Oracle, Portion, View, broken};
+use crate::faults::FORGED;
 use crate::ids::{DatacenterIx, HostIx};
 use crate::truth::RunTruth;
 
@@ -37,13 +38,24 @@ impl Oracle for CountedOnce {
             let key = (datacenter, report.part.job, workflow.workflow);
             on_totals(view, key, &workflow.totals)?;
         }
+        // Who lies about a job to come hears that it is not there.
+        if report.fence.index == FORGED && result.workflows.is_empty() {
+            return Ok(());
+        }
         let key = (datacenter, report.part);
         let first = self.results.entry(key).or_insert_with(|| (**result).clone());
-        if *first != **result {
+        if *first != **result && !(is_nothing(first) && is_nothing(result)) {
             return broken(Self::INV, format!("the result of {:?} changed", report.part));
         }
         Ok(())
     }
+}
+
+/// Cancelled before anything of it was given to a worker. An offer that arrives after its cancel
+/// ends so for a second time, now with the names of its workflows.
+fn is_nothing(result: &PartResult) -> bool {
+    let is_untouched = |of: &WorkflowResult| of.shards == 0 && !of.totals.has_iterations();
+    result.cancelled && result.workers == 0 && result.workflows.iter().all(is_untouched)
 }
 
 /// No more than what engines have told.

@@ -11,6 +11,7 @@ use crate::ids::DatacenterIx;
 /// Every part that is being ended, by datacenter and job.
 #[derive(Debug, Default)]
 pub(super) struct Halts {
+    accepted: BTreeSet<(DatacenterIx, JobId)>,
     begun: BTreeSet<(DatacenterIx, JobId)>,
     /// When it was committed that the part is to end, true time.
     halted: BTreeMap<(DatacenterIx, JobId), u64>,
@@ -28,6 +29,16 @@ impl Halts {
         now: u64,
     ) {
         let (part, everything) = match command {
+            ManagerCommand::Accept { part, .. } => {
+                self.accepted.insert((datacenter, part.job));
+                return;
+            }
+            // Nothing is kept of it: the job may be one to come.
+            ManagerCommand::Cancel { part, .. }
+                if !self.accepted.contains(&(datacenter, part.job)) =>
+            {
+                return;
+            }
             ManagerCommand::Begin { part, .. } => {
                 self.begun.insert((datacenter, part.job));
                 return;

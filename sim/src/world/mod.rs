@@ -424,7 +424,7 @@ impl World {
                 self.offer(host, Input::Sampled(sample), Some(digest::of(&sample)));
             }
             Fault::Accost { host, .. } | Fault::Slow { host, .. } => {
-                let said = self.clients.disturb(&mut self.stage, &self.hosts[host], &fault);
+                let said = self.clients.disturb(&mut self.stage, &self.hosts, &fault);
                 said.into_iter().for_each(|input| self.offer(host, input, None));
             }
             // The script has aimed them at whoever leads.

@@ -233,13 +233,17 @@ fn after_end(cx: &mut Cx<'_>, committed: Committed<'_>, part: &Part, report: &Pa
             }
             answer(PartAck { part: report.part })
         }
-        PartPhase::Accepted | PartPhase::Running | PartPhase::Cancelling if !reported => {
+        // Its offer may have arrived after its cancel was answered.
+        PartPhase::Accepted => {
+            cx.count(Stat::MessageStale);
+            orphaned(committed, report.part)
+        }
+        PartPhase::Running | PartPhase::Cancelling if !reported => {
             cx.count(Stat::MessageStale);
             orphaned(committed, report.part)
         }
         PartPhase::Refused { .. }
         | PartPhase::Full
-        | PartPhase::Accepted
         | PartPhase::Running
         | PartPhase::Cancelling => {
             cx.count(Stat::ReportStale);

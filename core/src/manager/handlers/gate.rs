@@ -4,7 +4,9 @@
 //! reordering is harmless.
 //!
 //! A part has one gate at a time: the one that spoke under the highest fence hears of it, whoever
-//! asks.
+//! asks. No fence can be verified here, so nothing is kept of the cancel of a part that is not
+//! here: it could be for a job to come. An offer that it has overtaken is accepted and never begun,
+//! and the gate cancels it when it is reported.
 //!
 //! Invariants: part-placed-once (nothing runs without a begin for the accepted offer; an offer that
 //! was given up is never begun, see `expiry`), cancel-beats, no-resurrection.
@@ -13,6 +15,7 @@ use std::time::Duration;
 
 use crate::bounded::BoundedVec;
 use crate::ids::{Fence, JobId, NodeId, PartId};
+use crate::limits::PARTS_MAX;
 use crate::machine::Cx;
 use crate::manager::deadlines::expiry::EXPIRED;
 use crate::manager::ledger::ManagerLedger;
@@ -104,18 +107,20 @@ pub(in crate::manager) fn on_offer(
 /// The accepted offer of a part is begun.
 pub(in crate::manager) fn on_begin(
     cx: &mut Cx<'_>,
-    ledger: &ManagerLedger,
+    log: &Log,
     sync: &mut PartReporter,
     from: NodeId,
     begin: &Begin,
 ) -> Then {
+    let ledger = log.ledger();
     let Begin { part, fence, offer, .. } = *begin;
     if let Some(then) = buried(cx, ledger, (part, fence), Some(offer)) {
         return then;
     }
     let Some(known) = ledger.part(part) else {
         cx.count(Stat::MessageStale);
-        return Then::Propose(ManagerCommand::Expire { part, offer });
+        let void = Then::Propose(ManagerCommand::Expire { part, offer });
+        return if is_crowded(log) { Then::Nothing } else { void };
     };
     if known.offer != offer || fence <= offer {
         cx.count(Stat::FenceRefused);
@@ -145,11 +150,12 @@ pub(in crate::manager) fn on_withdrawn(
 /// A part, or a workflow of it, is cancelled.
 pub(in crate::manager) fn on_cancel(
     cx: &mut Cx<'_>,
-    ledger: &ManagerLedger,
+    log: &Log,
     sync: &mut PartReporter,
     from: NodeId,
     cancel: &CancelPart,
 ) -> Then {
+    let ledger = log.ledger();
     let CancelPart { part, fence, workflow, everything } = *cancel;
     if let Some(then) = buried(cx, ledger, (part, fence), None) {
         return then;
@@ -159,13 +165,18 @@ pub(in crate::manager) fn on_cancel(
             && (!known.cancelled || (everything && known.is_cleaning()))
             && workflow.is_none_or(|ix| is_open(known.status(ix)));
         sync.on_gate(part.job, from, fence);
+        if known.is_ended() && workflow.is_none() && sync.receiver(known) != from {
+            // Whoever has named a higher fence cannot keep the result from a gate that waits.
+            let phase = PartPhase::Ended(Box::new(known.result()));
+            return Then::Answer { part, fence, phase };
+        }
         if !can_change {
             return Then::Report(part.job);
         }
-    } else if workflow.is_some() {
-        // Only the cancel of a whole part is buried ahead of its offer.
+    } else if workflow.is_some() || is_crowded(log) {
         return stale(cx);
     }
+    // That a part is not here is known only once an entry is committed, whatever clocks say.
     Then::Propose(ManagerCommand::Cancel { part, gate: from, fence, workflow, everything })
 }
 
@@ -255,9 +266,18 @@ pub(in crate::manager) fn on_scale(
     Then::Propose(ManagerCommand::Scale { part, gate: from, fence, workflow, vus })
 }
 
-/// What to say of a part that is buried, if there is no more to do. One that was cancelled before
-/// it was accepted has ended with nothing; of one that was closed the gate has the result, so there
-/// is nothing to say; one that was given up is refused to whoever relies on an `offer` that was.
+/// Whether so much is in flight about parts that are not here that more has to come again.
+fn is_crowded(log: &Log) -> bool {
+    let is_unknown = |intent: &&Intent| {
+        matches!(**intent, Intent::Cancel(part, _) | Intent::Expire(part)
+            if log.ledger().part(part).is_none())
+    };
+    log.in_flight().iter().filter(is_unknown).count() >= PARTS_MAX
+}
+
+/// What to say of a part that is buried, if there is no more to do. Of one that was closed the gate
+/// has the result, so there is nothing to say; one that was given up is refused to whoever relies
+/// on an `offer` that was.
 fn buried(
     cx: &mut Cx<'_>,
     ledger: &ManagerLedger,
@@ -267,7 +287,6 @@ fn buried(
     let tombstone = ledger.tombstone(fence.group, part)?;
     let then = match tombstone.buried {
         Buried::Closed => Then::Nothing,
-        Buried::Unseen => Then::Answer { part, fence: tombstone.fence, phase: cancelled_unseen() },
         Buried::Expired if offer.is_none_or(|offer| tombstone.allows(offer)) => return None,
         Buried::Expired => refused((part, fence), EXPIRED.to_owned()),
     };
@@ -275,14 +294,21 @@ fn buried(
     Some(then)
 }
 
-/// A gate's wish is committed, or no longer applies, and the part is not here.
+/// A gate's wish is committed, or no longer applies, and the part is not here. One that is
+/// cancelled before it was begun has ended with nothing.
 pub(in crate::manager) fn missing(
     cx: &mut Cx<'_>,
     ledger: &ManagerLedger,
-    part: (PartId, Fence),
+    (part, fence): (PartId, Fence),
+    wish: &ManagerCommand,
 ) -> Then {
-    let then = buried(cx, ledger, part, Some(Fence::default()));
-    then.unwrap_or_else(|| refused(part, TOO_MANY.to_owned()))
+    if let ManagerCommand::Cancel { workflow, .. } = wish {
+        let ended = Then::Answer { part, fence, phase: cancelled_unseen() };
+        let then = buried(cx, ledger, (part, fence), None);
+        return then.or(workflow.is_none().then_some(ended)).unwrap_or(Then::Nothing);
+    }
+    let then = buried(cx, ledger, (part, fence), Some(Fence::default()));
+    then.unwrap_or_else(|| refused((part, fence), TOO_MANY.to_owned()))
 }
 
 fn refused((part, fence): (PartId, Fence), reason: String) -> Then {

@@ -122,17 +122,6 @@ pub(super) fn claim(part: &mut Part, gate: NodeId, fence: Fence) -> Option<()> {
 }
 
 impl ManagerLedger {
-    /// A part that is not here is not to come.
-    pub(super) fn bury_unseen(&mut self, id: PartId, fence: Fence) -> Option<()> {
-        let known = self.tombstone(fence.group, id).map(|known| (known.buried, known.fence));
-        if known.is_some_and(|(buried, _)| buried != Buried::Expired) {
-            return None;
-        }
-        let fence = known.map_or(fence, |(_, known)| known.max(fence));
-        self.bury(id, Tombstone { fence, buried: Buried::Unseen });
-        Some(())
-    }
-
     pub(super) fn close(&mut self, id: PartId) -> Option<()> {
         let part = self.part(id).filter(|part| part.is_ended())?;
         let tombstone = Tombstone { fence: part.fence, buried: Buried::Closed };

@@ -88,8 +88,6 @@ pub struct Tombstone {
 pub enum Buried {
     /// The gate has its result.
     Closed,
-    /// It was cancelled while it was not accepted, so nobody has a result of it.
-    Unseen,
     /// Offers up to the fence were not begun in time, or are not known any more. A later offer may
     /// be accepted.
     Expired,

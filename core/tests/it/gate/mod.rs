@@ -6,6 +6,7 @@ mod datacenters;
 mod fences;
 mod group;
 mod history;
+mod lies;
 mod overtaken;
 mod owners;
 mod parts;

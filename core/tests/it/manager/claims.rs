@@ -120,11 +120,11 @@ fn a_begin_for_an_unknown_offer_makes_it_void_before_it_is_refused() {
     assert!(refused(&reports_to(&mut rig, GATE)));
     begin(&mut rig, GATE, 2, 1);
     assert!(refused(&reports_to(&mut rig, GATE)));
-    // Cancelled, it has ended with nothing, and no later offer is taken.
+    // Cancelled, it has ended with nothing, and the offer stays void.
     rig.cancel(None);
     assert!(matches!(rig.last_phase(), Some(PartPhase::Ended(_))));
-    rig.hear(GATE, Offer { part: PART, fence: gate_fence(11), plan: Box::new(a_plan()) });
-    assert!(matches!(rig.last_phase(), Some(PartPhase::Ended(_))));
+    rig.offer(a_plan());
+    assert!(refused(&reports_to(&mut rig, GATE)));
     assert_eq!(rig.node.role().ledger().parts().count(), 0);
     rig.check_recover_equal();
 }

@@ -160,16 +160,19 @@ fn a_begin_for_another_offer_is_refused() {
 }
 
 #[test]
-fn a_cancel_that_overtakes_its_offer_leaves_a_tombstone() {
+fn an_offer_that_its_cancel_has_overtaken_runs_nothing() {
     let mut rig = Rig::prompt();
     rig.cancel(None);
     let nothing = result_of(rig.last_phase());
     assert!(nothing.cancelled && nothing.workflows.is_empty());
     rig.restart();
     rig.offer(plan(vec![workflow("a", rounds(1, 1))]));
-    assert_eq!(result_of(rig.last_phase()), nothing);
-    rig.begin();
-    assert_eq!(rig.node.role().ledger().parts().count(), 0);
+    assert_eq!(rig.last_phase(), Some(PartPhase::Accepted));
+    // No gate has heard that before the cancel, so none begins it: it cancels again.
+    rig.cancel(None);
+    assert_eq!(result_of(rig.last_phase()).workers, 0);
+    rig.hear(GATE, PartAck { part: PART });
+    assert!(rig.node.role().is_idle());
     rig.check_recover_equal();
 }
 
@@ -567,6 +570,7 @@ fn parked_spans_are_declared_and_covered() {
     let mut rig = Rig::prompt();
     let mut hands = [Hand::new(1, 1)];
     let run = rig.run(plan(vec![workflow("a", arrivals(10, secs(10), 10))]), &mut hands)[0];
+    rig.live(secs(10), &mut hands);
     let mut end = hands[0].end(run, RunEnd::Completed, plan_at(10), 80);
     end.parked =
         vec![Parked { from: plan_at(2), until: plan_at(4), dropped: 20 }].try_into().unwrap();
@@ -746,6 +750,9 @@ fn policies_shrink_and_abort() {
         let stopped = policy == OnWorkerLoss::Abort;
         let verdict = rig.verdict(kept);
         assert_eq!(verdict == Some(VerdictKind::Stop), stopped, "{verdict:?}");
+        if !stopped {
+            rig.live(secs(56), &mut hands[..1]);
+        }
         let end = if stopped { RunEnd::Stopped } else { RunEnd::Completed };
         let end = hands[0].end(kept, end, plan_at(60), 3000);
         rig.hear(worker(1), end);

@@ -108,6 +108,7 @@ struct World {
     /// How often the gate placed the part.
     placed: u64,
     wants_cancel: bool,
+    is_begun: bool,
     cancelled_at: Option<Duration>,
 }
 
@@ -134,6 +135,7 @@ impl World {
             speed,
             placed: 0,
             wants_cancel: false,
+            is_begun: false,
             cancelled_at: None,
         }
     }
@@ -231,12 +233,16 @@ impl World {
             // A part that was refused is placed anew; what was refused before says nothing.
             if report.fence >= self.fence(1) {
                 self.placed += 1;
-                self.phase = None;
+                (self.phase, self.is_begun) = (None, false);
             }
             return;
         }
         if let PartPhase::Ended(result) = &report.phase {
             match &self.result {
+                // An offer that its cancel has overtaken ends again, with nothing as well.
+                Some(known) if known.workflows.is_empty() || result.workflows.is_empty() => {
+                    assert!(known.cancelled && result.cancelled && self.truth.issued.is_empty());
+                }
                 Some(known) => assert_eq!(known, result.as_ref(), "a result changed"),
                 None => self.result = Some(result.as_ref().clone()),
             }
@@ -256,7 +262,10 @@ impl World {
     }
 
     fn begin(&mut self) {
-        if self.phase.is_none() {
+        // A gate repeats a begin after a cancel, and commits none.
+        self.is_begun |= !self.wants_cancel;
+        self.is_begun &= self.phase.is_some();
+        if !self.is_begun {
             return;
         }
         let (fence, offer) = (self.fence(2), self.fence(1));
@@ -346,6 +355,7 @@ impl World {
 
     fn judge(&self) {
         let result = self.result.as_ref().unwrap();
+        assert!(!result.workflows.is_empty() || self.truth.issued.is_empty());
         for done in &result.workflows {
             let mine =
                 |shard: &ShardId| shard.job == JobId::new(7) && shard.workflow == done.workflow;

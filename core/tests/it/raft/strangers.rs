@@ -296,3 +296,33 @@ fn a_group_is_joined_under_its_own_id() {
     assert!(!joins(98), "its disk is another group's");
     assert!(joins(0));
 }
+
+/// A node that is to join, or that was removed, is in the files of all members.
+#[test]
+fn a_peer_that_is_no_member_has_no_say_while_somebody_leads() {
+    let mut cluster = Cluster::new(58, 4, 3);
+    (1..=3).for_each(|node| cluster.boot(node));
+    let leader = cluster.elect();
+    cluster.run(100 * MS);
+    let peer = Member { node: NodeId::new(4), disk: DiskId::new(40) };
+    let (term, last) = (cluster.group(leader).term().get(), cluster.group(leader).last().get());
+    let far = term + TERMS_MISSED_MAX;
+    let taken = entry(position(far, last + 1), Payload::Membership(Membership::of_one(peer)));
+    let vote = Body::Vote { last: position(far, 90), handed: Some(Term::new(term)) };
+    for body in [append(position(term, last), last + 1, vec![taken]), vote] {
+        for node in 1..=3 {
+            assert!(!moves(&mut cluster, peer, node, far, body.clone()), "n{node}: {body:?}");
+        }
+    }
+}
+
+#[test]
+fn nobody_ends_a_group_of_one_in_the_name_of_another() {
+    let mut cluster = Cluster::new(59, 2, 1);
+    cluster.boot(1);
+    cluster.elect();
+    let mut msg = cluster.envelope(1, 1, 5, append(Position::default(), 0, vec![]));
+    (msg.group, msg.from) = (GroupId::new(98), STRANGER);
+    cluster.input(1, Input::Received { from: NodeId::new(2), msg: Box::new(msg) });
+    assert!(cluster.group(1).leads());
+}

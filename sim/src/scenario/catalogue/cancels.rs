@@ -36,7 +36,7 @@ pub(super) const SECTION: Section = Section {
             By(
                 &[
                     "cancel",
-                    "a_cancel_that_overtakes_its_offer_leaves_a_tombstone",
+                    "an_offer_that_its_cancel_has_overtaken_runs_nothing",
                     "no-resurrection",
                 ],
                 "a cancel may be repeated, and nothing starts after it",
