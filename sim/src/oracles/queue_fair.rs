@@ -21,8 +21,8 @@ use crate::ids::HostIx;
 #[derive(Debug, Default)]
 pub(super) struct QueueFair {
     wishes: BTreeMap<JobId, (Datacenters, u8)>,
-    /// The turns of jobs that have ended, which ledgers forget.
-    ended: BTreeMap<LogIndex, (JobId, Tenant)>,
+    /// Whose turn each was. Ledgers forget those of jobs that have ended or were turned back.
+    turns: BTreeMap<LogIndex, Tenant>,
     /// For the entry that admits a job: the last one that was committed when it was proposed.
     known: BTreeMap<LogIndex, LogIndex>,
     /// The same of entries that may never be committed.
@@ -64,9 +64,9 @@ impl Oracle for QueueFair {
                 self.wishes.entry(id).or_insert_with(wish);
             }
         }
-        for (id, job) in ledger.jobs().filter(|(_, job)| job.status.is_terminal()) {
+        for (_, job) in ledger.jobs() {
             if let Some(turn) = job.admitted {
-                self.ended.entry(turn).or_insert_with(|| (id, job.tenant.clone()));
+                self.turns.entry(turn).or_insert_with(|| job.tenant.clone());
             }
         }
         for (id, job) in ledger.waiting() {
@@ -86,12 +86,8 @@ impl QueueFair {
         // What had its turn before this one was turned back did not overtake it.
         let since = job.turned_back.unwrap_or(LogIndex::new(id.get()));
         let mut turns: BTreeMap<&str, usize> = BTreeMap::new();
-        let ended = self.ended.range(since..).map(|(_, ended)| ended);
-        let mut own =
-            ended.filter(|(id, tenant)| *tenant == job.tenant && ledger.job(*id).is_none()).count();
+        let own = self.turns.range(since.next()..).filter(|(_, of)| **of == job.tenant).count();
         for (other_id, other) in ledger.jobs() {
-            let came = other.admitted.is_some_and(|turn| turn > since);
-            own += usize::from(came && other.tenant == job.tenant);
             let wish = self.wishes.get(&other_id).filter(|(sites, _)| sites == wanted);
             let Some((turn, (_, others))) = other.admitted.zip(wish) else { continue };
             let is_later = if others == rank { other_id > id } else { others < rank };
