@@ -216,7 +216,7 @@ mod tests {
         let mut bytes = vec![];
         write_header(&HEADER, &mut bytes);
         assert_eq!(bytes.len(), HEADER_LEN);
-        assert_eq!(bytes[..8], *b"HYSJ\x0b\x00\x00\x00");
+        assert_eq!(bytes[..8], *b"HYSJ\x0c\x00\x00\x00");
         for (at, word) in [(8, 1), (16, 2), (24, 3), (32, 4), (40, 5)] {
             assert_eq!(bytes[at..at + 8], u64::to_le_bytes(word));
         }

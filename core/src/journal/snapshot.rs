@@ -122,7 +122,7 @@ mod tests {
     fn reads_back_what_was_written() {
         let bytes = bytes();
         assert_eq!(read(&bytes), Ok(Snapshot { upto: 9, file: "s", payload: b"state" }));
-        assert_eq!(bytes[..8], *b"HYSS\x0b\x00\x00\x00");
+        assert_eq!(bytes[..8], *b"HYSS\x0c\x00\x00\x00");
         assert_eq!(bytes[32..40], 9_u64.to_le_bytes());
         assert_eq!(bytes[HEADER_LEN..], *b"state");
     }
