@@ -51,6 +51,7 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
         service::bind(SocketAddr::new(listen, port)).await?;
     }
     let (monitor, probes) = (Monitor::default(), SocketAddr::new(listen, port + PROBES));
+    monitor.on_obstacle(Some("it has not joined a cluster yet".to_owned()));
     let mut service = Service::start(&monitor, Some(probes).filter(|_| !args.no_start)).await?;
     let state = match known {
         _ if args.new || args.recover => found(args, &folder, newcomer, known).await?,

@@ -113,6 +113,10 @@ impl Directory {
     fn amend(&mut self, amendment: &Amendment) -> Result<(), Objection> {
         match amendment.clone() {
             Amendment::Join(_, secret) if self.machine(&secret).is_some() => {}
+            // A token that became a machine's secret would outlive its revocation.
+            Amendment::Join(_, secret) if self.tokens.values().any(|of| of.hash == secret) => {
+                return Err(Objection::Taken);
+            }
             Amendment::Join(machine, secret) => self.join(machine, secret)?,
             Amendment::Move(id, address) => self.machine_mut(id)?.address = address,
             Amendment::Serve(name, service) => self.serve(&name, service)?,

@@ -169,7 +169,8 @@ impl Operator {
 }
 
 impl Expression {
-    /// Its value; unknown, too, if its terms do not fit together.
+    /// Its value; unknown, too, if its terms do not fit together, or if the values that it holds at
+    /// once have more than [`Value::BYTES_MAX`].
     pub fn value(&self, of: &impl Values) -> Value {
         let mut stack: Vec<Value> = Vec::new();
         for term in &self.0 {
@@ -192,6 +193,11 @@ impl Expression {
                 }
             };
             stack.push(value);
+            if stack.iter().filter_map(Value::bytes).map(<[u8]>::len).sum::<usize>()
+                > Value::BYTES_MAX
+            {
+                return Value::Unknown;
+            }
         }
         stack.pop().unwrap_or_default()
     }
@@ -237,6 +243,9 @@ impl Expression {
 }
 
 impl Value {
+    /// A few calls in one another would else make more than a machine has memory.
+    pub const BYTES_MAX: usize = 16 << 20;
+
     /// A truth value.
     pub fn of_bool(is: bool) -> Self {
         Self::Json(if is { b"true".to_vec() } else { b"false".to_vec() })

@@ -207,6 +207,8 @@ impl Api {
             return Err(unknown("it is not the secret of that machine"));
         }
         let is_confined = tenant.is_some();
+        // Who cannot send load has no business in another tenant's turn and rate.
+        let named = named.filter(|_| scope.is_some_and(|scope| scope.covers(Scope::Operator)));
         let tenant = tenant.or(named).unwrap_or_else(|| Tenant::truncated(&name));
         Ok(Caller { name, tenant, is_confined, secret: Some(secret), scope })
     }

@@ -97,7 +97,10 @@ pub(super) async fn restrict(
     Query(whose): Query<Whose>,
     body: Body,
 ) -> Answer<StatusCode> {
-    let policy: Policy = api.json(body).await?;
+    // Serde would take a list for the fields in their order.
+    let fields: serde_json::Map<_, _> = api.json(body).await?;
+    let policy: Policy = serde_json::from_value(fields.into())
+        .map_err(|error| Problem::bad_request(error.to_string()))?;
     let tenant = whose.tenant.as_deref().map(name).transpose()?;
     amend(&api, Amendment::Restrict(tenant, policy)).await
 }

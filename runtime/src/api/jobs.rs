@@ -21,6 +21,11 @@ use crate::summary::Summary;
 pub(super) async fn submit(api: Api, headers: HeaderMap, body: Body) -> Answer<Response> {
     let key = api.caller.key(key(&headers)?);
     let mut plan = api.plan(&headers, body).await?;
+    if api.caller.is_confined && plan.is_exclusive() {
+        let detail =
+            "`priority: exclusive` keeps other tenants waiting, so a tenant's token may not";
+        return Err(Problem::forbidden(detail.to_owned()).into());
+    }
     plan.seed = Draws::seed(plan.seed, &key);
     let command = Command::Submit { key, plan: Box::new(plan) };
     let Reply::Submitted { job, existing } = api.ask_patiently(command).await? else {

@@ -1,7 +1,7 @@
 //! What a job's workflows measured over plan time, asked for now: `GET /v1/jobs/{id}/stats`.
 
 use axum::Json;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use hyperscale_core::api::{self, Command, Reply};
 use hyperscale_core::ids::JobId;
 use serde::{Deserialize, Serialize};
@@ -149,7 +149,7 @@ pub(super) struct Asked {
 }
 
 pub(super) async fn stats(
-    State(api): State<Api>,
+    api: Api,
     Path(id): Path<String>,
     Query(asked): Query<Asked>,
 ) -> Answer<Json<JobStats>> {

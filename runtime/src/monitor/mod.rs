@@ -72,7 +72,8 @@ impl Monitor {
         metrics::text(watched)
     }
 
-    pub(crate) fn on_obstacle(&self, obstacle: Option<String>) {
+    /// Why the process is not ready, whatever its nodes say; `None` takes that back.
+    pub fn on_obstacle(&self, obstacle: Option<String>) {
         self.lock().obstacle = obstacle;
     }
 

@@ -5,12 +5,13 @@
 //! process; only one that stands in the plan may have holes itself. `$${` is left alone.
 
 use std::borrow::Cow;
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use hyperscale_core::plan::nearest;
 
 use super::error::Refusal;
-use super::tree::{Node, Value};
+use super::tree::{Node, TEXT_BYTES_MAX, Value};
 
 /// Where names get their values.
 #[derive(Clone, Debug, Default)]
@@ -41,7 +42,7 @@ impl Environment {
 /// Fills in every value of a plan.
 ///
 /// # Errors
-/// The first name without a value.
+/// The first name without a value, or that all values together are too long.
 pub(super) fn fill(root: &mut Node<'_>, environment: &Environment) -> Result<(), Refusal> {
     let mut defaults = BTreeMap::new();
     if let Value::Map(entries) = &root.value {
@@ -57,7 +58,18 @@ pub(super) fn fill(root: &mut Node<'_>, environment: &Environment) -> Result<(),
         let given = environment.given.get(name).cloned().map(literal);
         given.or_else(|| defaults.get(name).cloned()).or_else(|| of_process().map(literal))
     };
-    each(root, &find)
+    let put = Cell::new(0);
+    let find = |name: &str| {
+        // A long value in many holes would else make more than a gate has memory.
+        let value = if put.get() > TEXT_BYTES_MAX { Some(String::new()) } else { find(name) };
+        value.inspect(|value| put.set(put.get() + value.len()))
+    };
+    each(root, &find)?;
+    if put.get() > TEXT_BYTES_MAX {
+        let message = format!("values of `env` come to more than {TEXT_BYTES_MAX} bytes");
+        return Err(Refusal::at(root.at, message));
+    }
+    Ok(())
 }
 
 fn text<'a>(node: &'a Node<'_>) -> Option<&'a str> {
@@ -118,6 +130,14 @@ mod tests {
         let given = ["BASEURL", "N"].map(|name| (name.to_owned(), String::new())).into();
         let told = Environment { given, of_process: false }.unused("${env.BASE_URL:-a} ${env.N}");
         assert!(matches!(&told[..], [one] if one.ends_with("mean `BASE_URL`?")), "{told:?}");
+    }
+
+    #[test]
+    fn a_long_value_in_many_holes_is_refused_before_it_is_made() {
+        let text =
+            format!("env: {{A: {}}}\nname: '{}'", "a".repeat(1 << 20), "${env.A}".repeat(1 << 16));
+        let error = crate::plan_text::parse_and_check(&text, "plan").unwrap_err();
+        assert!(error.message.contains("values of `env`"), "{}", error.message);
     }
 
     #[test]

@@ -35,6 +35,9 @@ const LETTERS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmno
 /// The longest text that `random_string` makes.
 const STRING_MAX: i64 = 1 << 20;
 
+/// Members of a list; each takes thirty times the two bytes that it may have in JSON.
+const MEMBERS_MAX: usize = 1 << 20;
+
 /// What a function gives; unknown, if a value that it needs is. `drawn` counts random numbers.
 pub(crate) fn call(
     function: Function,
@@ -97,7 +100,7 @@ pub(crate) fn call(
         Function::Upper => Value::Text(read(0).to_uppercase().into_bytes()),
         Function::Lower => Value::Text(read(0).to_lowercase().into_bytes()),
         Function::Trim => Value::Text(read(0).trim().as_bytes().to_vec()),
-        Function::Replace => Value::Text(read(0).replace(&read(1), &read(2)).into_bytes()),
+        Function::Replace => replaced(&read(0), &read(1), &read(2)),
         Function::Length => Value::of_number(length(&values[0]) as u64),
         Function::Extract => found(text(0), text(1)).map_or(Value::Unknown, Value::Text),
         Function::Matches => Value::of_bool(found(text(0), text(1)).is_some()),
@@ -142,7 +145,7 @@ fn members(list: &Value) -> Vec<Value> {
 /// The members of a JSON list, if it is one.
 pub(crate) fn listed(list: &Value) -> Option<Vec<Value>> {
     let read = serde_json::from_slice::<Vec<&RawValue>>(list.bytes()?).ok()?;
-    Some(read.into_iter().map(|raw| of_json(raw.get())).collect())
+    (read.len() <= MEMBERS_MAX).then(|| read.into_iter().map(|raw| of_json(raw.get())).collect())
 }
 
 /// The value that JSON writes; unknown if there is none.
@@ -211,7 +214,19 @@ fn joined(values: &[Value], texts: &[&[u8]]) -> Value {
         return Value::Text(texts.concat());
     }
     let listed: Vec<&[u8]> = listed.iter().filter_map(Value::bytes).collect();
-    Value::Text(listed.join(texts.get(1).copied().unwrap_or_default()))
+    let between = texts.get(1).copied().unwrap_or_default();
+    if listed.len().saturating_mul(between.len()) > Value::BYTES_MAX {
+        return Value::Unknown;
+    }
+    Value::Text(listed.join(between))
+}
+
+/// It can have the product of two lengths, so that is looked at before it is made.
+fn replaced(text: &str, old: &str, new: &str) -> Value {
+    if text.matches(old).count().saturating_mul(new.len()) > Value::BYTES_MAX {
+        return Value::Unknown;
+    }
+    Value::Text(text.replace(old, new).into_bytes())
 }
 
 /// What any of the forms of base64 stands for.
@@ -275,6 +290,14 @@ mod tests {
         let values: Vec<_> = values.iter().map(|v| Value::Text(v.as_bytes().to_vec())).collect();
         let value = call(function, &values, &draws, &Cell::new(0));
         value.bytes().map_or("?".to_owned(), |bytes| String::from_utf8_lossy(bytes).into_owned())
+    }
+
+    #[test]
+    fn what_would_be_too_long_is_not_made() {
+        let (long, list) = ("a".repeat(1 << 20), format!("[{}1]", "1,".repeat(1 << 19)));
+        assert_eq!(called(Function::Replace, &[&long, "a", &long]), "?");
+        assert_eq!(called(Function::Replace, &[&long, "", &long]), "?");
+        assert_eq!(called(Function::Join, &[&list, &long]), "?");
     }
 
     #[test]

@@ -13,6 +13,10 @@ use serde_json_path::{JsonPath, PathElement};
 use super::capture::{self, Found};
 use crate::http::response::ResponseParser;
 
+/// The parsers of paths and selectors call themselves for each of these, and that of paths takes
+/// several times as long with each.
+const GROUPS_MAX: usize = 8;
+
 /// A place in a response.
 #[derive(Debug)]
 pub enum Look {
@@ -41,13 +45,13 @@ impl Look {
             CaptureFrom::Header(name) => Self::Header(name.clone()),
             CaptureFrom::Cookie(name) => Self::Cookie(name.clone()),
             CaptureFrom::JsonPath(path) => {
-                let parsed = JsonPath::parse(path);
+                let parsed = JsonPath::parse(shallow(path)?);
                 let wrong = |error| format!("`{path}` is no path of RFC 9535: {error}");
                 Self::JsonPath(Box::new(parsed.map_err(wrong)?))
             }
             CaptureFrom::Regex(text) => Self::Regex(regex(text)?),
             CaptureFrom::Css { selector, attribute } => {
-                let parsed = Selector::parse(selector);
+                let parsed = Selector::parse(shallow(selector)?);
                 let wrong = |_| format!("`{selector}` is no CSS selector");
                 Self::Css(Box::new(parsed.map_err(wrong)?), attribute.clone())
             }
@@ -151,6 +155,14 @@ pub(crate) fn regex(text: &str) -> Result<Regex, String> {
     })
 }
 
+/// All are counted, not those in one another: telling which are quoted would be a second parser.
+fn shallow(text: &str) -> Result<&str, String> {
+    match text.matches(['(', '?']).count() {
+        0..=GROUPS_MAX => Ok(text),
+        more => Err(format!("it has {more} of `(` and `?`, at most {GROUPS_MAX} are read")),
+    }
+}
+
 /// A value as a member of a JSON list; nothing if it is not known.
 fn written(value: &Value) -> String {
     match value {
@@ -204,6 +216,18 @@ mod tests {
             Value::Text(text) => format!("'{}'", String::from_utf8(text).unwrap()),
             Value::Json(json) => String::from_utf8(json).unwrap(),
         })
+    }
+
+    #[test]
+    fn what_would_keep_a_parser_for_ever_is_not_parsed() {
+        let path = |depth| format!("${}{}", "[?@".repeat(depth), "]".repeat(depth));
+        assert!(Look::new(&CaptureFrom::JsonPath(path(GROUPS_MAX))).is_ok());
+        let selector = format!("{}a{}", ":not(".repeat(5_000), ")".repeat(5_000));
+        for from in
+            [CaptureFrom::JsonPath(path(40)), CaptureFrom::Css { selector, attribute: None }]
+        {
+            assert!(Look::new(&from).unwrap_err().contains("at most 8"));
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@ use crate::flow::link::LinkError;
 
 /// Bytes of a text once its holes are filled. Every VU has its own, and a few lines of a plan can
 /// repeat a response hundreds of times, or double a value in a loop.
-pub(crate) const FILLED_BYTES_MAX: usize = 16 << 20;
+pub(crate) const FILLED_BYTES_MAX: usize = hyperscale_core::plan::expression::Value::BYTES_MAX;
 
 /// Why a request cannot be built or rendered. Nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
