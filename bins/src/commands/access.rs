@@ -68,8 +68,14 @@ pub(super) async fn policy(
         let targets = TargetList { allow: allow?, deny: deny? };
         let policy = Policy { max_jobs: *max_jobs, max_vus: *max_vus, targets };
         let tenant = tenant.as_deref().map(named).transpose()?;
+        let view::Policies { cluster, mut tenants } = client.read("/v1/policy").await?;
+        let before = tenant.as_ref().map_or(Some(cluster), |tenant| tenants.remove(tenant));
         let query = tenant.map_or(String::new(), |tenant| format!("?tenant={tenant}"));
         client.call(Method::PUT, &format!("/v1/policy{query}"), Some(json!(policy))).await?;
+        let lifted = lifted(&before.unwrap_or_default(), &policy);
+        if !lifted.is_empty() {
+            output::note(&format!("A policy is replaced whole. No longer in force: {lifted}"));
+        }
     }
     let view::Policies { cluster, tenants } = client.read("/v1/policy").await?;
     let tenants = tenants.into_iter().map(|(name, policy)| (format!("tenant {name}"), policy));
@@ -86,6 +92,19 @@ pub(super) async fn policy(
         rules(&always, "")
     ));
     Ok(Exit::Ok)
+}
+
+/// What restricted before and is not mentioned now, as the options that would bring it back.
+fn lifted(before: &Policy, now: &Policy) -> String {
+    let lists = |of: &Policy| [of.targets.allow.to_vec(), of.targets.deny.to_vec()];
+    let lists = ["allow", "deny"].into_iter().zip(lists(before)).zip(lists(now));
+    let lists = lists.filter(|(_, now)| now.is_empty()).flat_map(|((option, before), _)| {
+        before.into_iter().map(move |rule| format!("--{option} '{rule}'"))
+    });
+    let caps = [("jobs", before.max_jobs, now.max_jobs), ("vus", before.max_vus, now.max_vus)];
+    let caps = caps.into_iter().filter(|(.., now)| now.is_none());
+    let caps = caps.filter_map(|(what, before, _)| Some(format!("--max-{what} {}", before?)));
+    lists.chain(caps).collect::<Vec<_>>().join(" ")
 }
 
 /// A name, which can then stand in a path.

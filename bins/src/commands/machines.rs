@@ -32,7 +32,7 @@ pub(super) async fn perform(args: &Machines) -> Result<Exit, Failure> {
         Some(MachineAction::Drain { name }) => (name, Service::Drained, "hands its load to others"),
         Some(MachineAction::Resume { name }) => (name, Service::Active, "takes load again"),
         Some(MachineAction::Remove { name }) => {
-            (name, Service::Leaving, "hands over all it has, and is removed")
+            (name, Service::Leaving, "is removed, after it has handed over what it still can")
         }
     };
     let path = format!("{PATH}/{}/service", named(name)?);

@@ -7,7 +7,7 @@
 //! | first that holds | step |
 //! |---|---|
 //! | a datacenter has no managers | seat one, which founds the group |
-//! | operators removed so many silent managers that no quorum is left, or all | dissolve |
+//! | so many silent managers were removed or wiped that no quorum is left, or all | dissolve |
 //! | a retired seat is no member any more | unseat it |
 //! | a sound seat does not vote yet | wait |
 //! | none is sound, or fewer than three and there are machines for three | seat one |
@@ -182,15 +182,16 @@ impl Look<'_> {
         goes.or(surplus).map(|(id, _)| (*id, Step::Retire(tier)))
     }
 
-    /// Whether operators removed so many silent voters that the others are no quorum. A seat that
-    /// was still joining is of no help, so voters are those of the member that knows most.
+    /// Whether so many silent voters were removed or wiped that the others are no quorum. A seat
+    /// still joining is of no help, so voters are those of the member that knows most.
     fn is_given_up(&self, tier: Tier, seats: &[(NodeId, Seat)]) -> bool {
         let views = seats.iter().filter_map(|(id, _)| self.said(*id)?.of(tier)?.group.as_ref());
         let known = views.filter(|view| !view.members.is_empty());
         let newest = known.max_by_key(|view| (view.term, view.committed));
         let votes = |seat: &Seat| newest.is_none_or(|of| of.members.contains(&(seat.node, true)));
         let voters: Vec<_> = seats.iter().filter(|(_, seat)| votes(seat)).collect();
-        let gone = voters.iter().filter(|(id, _)| self.is_leaving(*id) && self.is_silent(*id));
+        let is_removed = |id| self.is_leaving(id) && self.is_silent(id);
+        let gone = voters.iter().filter(|(id, _)| is_removed(*id) || self.is_superseded(*id));
         gone.count() >= voters.len().div_ceil(2).max(1)
     }
 

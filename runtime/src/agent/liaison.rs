@@ -25,6 +25,7 @@ pub(super) const EVERY: Duration = Duration::from_secs(1);
 /// only when it has heard what came of the last.
 const HASTY: Duration = Duration::from_millis(250);
 const HASTY_FOR: Duration = Duration::from_secs(3);
+const SEARCH_EVERY: Duration = Duration::from_secs(10);
 /// Certificates are renewed when so much of them is left: a machine may be down for that long.
 const RENEW_BEFORE: Duration = Duration::from_hours(VALID_DAYS as u64 * 24 * 2 / 3);
 
@@ -37,6 +38,8 @@ pub(super) struct Liaison<'a> {
     /// When a gate last answered, and which.
     heard: (Instant, Option<String>),
     changed: Instant,
+    /// When machines were last asked that have no gate, as far as it knows.
+    searched: Instant,
     is_missed: bool,
 }
 
@@ -50,8 +53,16 @@ impl<'a> Liaison<'a> {
     pub(super) fn new(agent: &'a Agent) -> Result<Self, AgentError> {
         let (gates, now) = (Gates::new(agent.state.borrow().secret.clone())?, Instant::now());
         let (calls, asked) = Default::default();
-        let liaison =
-            Self { agent, gates, calls, asked, heard: (now, None), changed: now, is_missed: false };
+        let liaison = Self {
+            agent,
+            gates,
+            calls,
+            asked,
+            heard: (now, None),
+            changed: now,
+            searched: now,
+            is_missed: false,
+        };
         agent.monitor.on_obstacle(Some("no gate has answered yet".to_owned()));
         // Its address, which a gate's certificate names, may be another than last time.
         liaison.issue_own();
@@ -89,8 +100,10 @@ impl<'a> Liaison<'a> {
     fn on_due(&mut self) -> Instant {
         let (state, now) = (self.agent.state.borrow().clone(), Instant::now());
         let mut gates = state.gates();
-        if now - self.heard.0 > CheckIn::SILENT_AFTER {
-            // Its roster may be so old that all seats have gone to others.
+        // Its roster may be so old that all seats have gone to others, and a gate that knows no
+        // better answers all the same.
+        if now - self.heard.0 > CheckIn::SILENT_AFTER || now - self.searched > SEARCH_EVERY {
+            self.searched = now;
             let spares = state.roster.machines.values().filter(|one| one.is_eligible());
             let mut others: Vec<_> = spares.map(|one| one.address.of(None)).collect();
             others.sort_by_cached_key(|_| boot::entropy());

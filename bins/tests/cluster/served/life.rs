@@ -52,6 +52,37 @@ fn four_commands_make_a_cluster_that_outlives_its_first_machine() {
 }
 
 #[test]
+fn a_datacenter_whose_only_machine_is_wiped_declares_its_load_lost_and_goes_on() {
+    let mut fleet = Fleet::new(2);
+    let mut join = fleet.found(0, &["--new"]);
+    join.extend(["--datacenter", "west"].map(str::to_owned));
+    fleet.start(1, &join);
+    fleet.settled(0, 2);
+    let plan = fleet.plan("wiped", 600);
+    let plan = fleet
+        .file("west.yaml", &format!("datacenters: [west]\n{}", fs::read_to_string(plan).unwrap()));
+    let job = fleet.said(0, &format!("submit {plan}"));
+    fleet.running("wiped");
+
+    fleet.kill(1);
+    fs::remove_dir_all(fleet.folder(1)).unwrap();
+    fleet.start(1, &join);
+    until("the old one is dropped", LIMIT, || {
+        let list = fleet.said(0, "machines");
+        (list.contains("m1-2") && !list.contains("m1 ")).then_some(())
+    });
+    fleet.settled(0, 2);
+    fleet.tried(0, &format!("cancel {job}"));
+    let result = until("the job has ended", LIMIT, || {
+        let told = fleet.tried(0, &format!("result {job} --json")).stdout;
+        serde_json::from_slice::<serde_json::Value>(&told)
+            .ok()
+            .filter(|of| of["cluster"].is_object())
+    });
+    assert_ne!(result["cluster"]["losses"], serde_json::json!([]), "{result}");
+}
+
+#[test]
 fn machines_restart_in_turn_and_no_request_is_lost() {
     let mut fleet = Fleet::new(3);
     let join = fleet.found(0, &["--new"]);

@@ -298,7 +298,13 @@ impl Duties {
         id: PartId,
         result: Box<PartResult>,
     ) -> Events<Wanted> {
+        let part = committed.ledger.job(id.job).and_then(|job| job.part(id.part));
+        // Managers that have replaced a whole group know nothing of what that has sent.
+        let is_forgotten = result.workflows.is_empty() && part.is_some_and(|of| of.begun.is_some());
         match self.part(id).and_then(|part| part.open()) {
+            Some(Duty::Cancel(_)) if is_forgotten => {
+                want_end(committed, id, PartEnd::TimedOut, None)
+            }
             Some(Duty::Begin(_) | Duty::Cancel(_)) => {
                 want_end(committed, id, PartEnd::Reported, Some(result))
             }

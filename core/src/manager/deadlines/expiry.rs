@@ -15,7 +15,8 @@ use crate::time::Instant;
 use crate::timers::Timers;
 
 /// Why a begin or an offer is refused for good.
-pub(in crate::manager) const EXPIRED: &str = "the offer was not begun in time";
+pub(in crate::manager) const EXPIRED: &str =
+    "the offer was not begun in time, or the managers that had it were all replaced";
 
 /// Acceptances that wait to be begun. Volatile: a new leader waits anew.
 #[derive(Clone, Debug, Default)]

@@ -48,6 +48,20 @@ fn a_cancel_is_answered_once_committed_and_sent_until_the_part_has_ended() {
 }
 
 #[test]
+fn a_begun_part_of_which_its_datacenter_knows_nothing_is_declared_lost() {
+    let mut world = World::led(1);
+    let job = world.submit("k", &plan("p"));
+    world.begin(job);
+    world.call(1, Command::Cancel(job));
+    let PartPhase::Ended(mut unseen) = ended(WorkflowStatus::Cancelled) else { unreachable!() };
+    unseen.workflows = Default::default();
+    let report = world.heard(job, 4, PartPhase::Ended(unseen));
+    world.report(EAST, report);
+    assert_eq!(status(&world, job), JobStatus::Cancelled);
+    assert!(world.node.role().ledger().job(job).unwrap().parts[0].is_missing());
+}
+
+#[test]
 fn a_job_that_was_not_begun_is_never_begun_after_its_cancel() {
     let mut world = World::led(1);
     let job = world.submit("k", &plan("p"));

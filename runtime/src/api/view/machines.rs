@@ -87,10 +87,13 @@ impl Machines {
         let mut settled = machines.iter().all(|one| matches!(&*one.state, "ready" | "drained"));
         let mut warnings = Vec::new();
         if !has_quorum && !machines.is_empty() {
-            let since =
-                age.map_or("it started".to_owned(), |age| format!("{} s ago", age.as_secs()));
-            warnings
-                .push(format!("this gate reaches no majority of gates: the list is as of {since}"));
+            let stale = age.map_or(
+                "it has not since it started, so this list may be far older, and lack machines: \
+                 start all that there are before you believe it"
+                    .to_owned(),
+                |age| format!("the list is as of {} s ago", age.as_secs()),
+            );
+            warnings.push(format!("this gate reaches no majority of gates: {stale}"));
             settled = false;
         }
         let gates: Vec<_> =
@@ -109,10 +112,10 @@ impl Machines {
             let names: Vec<_> = seated.iter().map(|(_, one)| one.name.as_str()).collect();
             let group = Group { tier, datacenter, names, silent, has_spare };
             // Where the same machines carry both, what is said of the gates says it all.
-            if tier == Tier::Gates || group.names != gates {
-                warnings.extend(
-                    group.warning(directory.replace_after).filter(|_| !machines.is_empty()),
-                );
+            let is_news = tier == Tier::Gates || group.names != gates;
+            // Advice from a list of unknown age could have somebody recover a cluster that is well.
+            if is_news && !machines.is_empty() && (has_quorum || age.is_some()) {
+                warnings.extend(group.warning(directory.replace_after));
             }
         }
         Self { machines, settled, has_quorum, age_ms: age.map(millis), warnings }
@@ -136,9 +139,11 @@ impl Group<'_> {
             Tier::Gates => {
                 ("gates".to_owned(), "the cluster", "`serve --recover` on a gate that is left")
             }
-            Tier::Managers => {
-                (format!("managers of {datacenter}"), "that datacenter", "`machines remove` them")
-            }
+            Tier::Managers => (
+                format!("managers of {datacenter}"),
+                "that datacenter",
+                "`machines remove` them, which ends its jobs",
+            ),
         };
         Some(if all == 0 {
             format!("there are no {who}: it needs a machine that is more than a worker")
