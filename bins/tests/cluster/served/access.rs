@@ -114,10 +114,11 @@ fn tenants_know_nothing_of_each_other_and_a_revoked_token_is_refused_within_a_se
     }
     assert_ne!(fleet.said(3, &format!("submit {plan} --key same {bank}")), job);
     assert!(!fleet.said(3, &format!("policy {bank}")).contains("shop"));
-    let alone = "base_url: http://shop\nworkflows: {w: {vus: 1, duration: 1s, priority: exclusive, \
-                 flow: [{get: /}]}}";
+    let alone = "base_url: http://shop\nworkflows: {w: {executor: per-vu-iterations, vus: 1, \
+                 priority: exclusive, flow: [{get: /}]}}";
     let alone = fleet.file("alone.yaml", alone);
-    assert!(fleet.refused(3, &format!("submit {alone} {bank}")).contains("other tenants"));
+    let said = fleet.refused(3, &format!("submit {alone} {bank}"));
+    assert!(said.contains("keeps other tenants waiting"), "{said}");
 
     // Also by a gate that cannot hear of it.
     let cuts = [(0, 2), (1, 2)].into_iter().filter(|_| fleet.network.has_cuts());

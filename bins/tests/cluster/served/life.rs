@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use rustix::process::Signal;
+use sim::scenario::Load;
 
 use crate::fleet::{Fleet, LIMIT};
 use crate::harness::{counter, until};
@@ -58,9 +59,9 @@ fn a_datacenter_whose_only_machine_is_wiped_declares_its_load_lost_and_goes_on()
     join.extend(["--datacenter", "west"].map(str::to_owned));
     fleet.start(1, &join);
     fleet.settled(0, 2);
-    let plan = fleet.plan("wiped", 600);
-    let plan = fleet
-        .file("west.yaml", &format!("datacenters: [west]\n{}", fs::read_to_string(plan).unwrap()));
+    let load = Load { rate: 100, seconds: 600, datacenters: 0, vus: 0 };
+    let plan = crate::files::plan("wiped", &load, &fleet.target.url());
+    let plan = fleet.file("west.yaml", &format!("datacenters: [west]\n{plan}"));
     let job = fleet.said(0, &format!("submit {plan}"));
     fleet.running("wiped");
 
