@@ -331,11 +331,13 @@ impl Pacer {
         let late_at = due.after(*late_max).after(Duration::from_nanos(1));
         let slot = self.idle.front().copied().or_else(|| spare.clone().next());
         let Some(slot) = slot else { return Pace::Busy(Some(late_at)) };
-        if due > at {
+        // Beyond the ceiling it is starved between arrivals, too: where these are far apart, what
+        // it drops would else belong to no wait, and be laid to a lack of VUs.
+        if due > at && item <= self.ceiling {
             return Pace::WaitUntil(due);
         }
         if item >= self.ceiling {
-            return Pace::Starved(Some(late_at));
+            return Pace::Starved(Some(if due > at { due } else { late_at }));
         }
         if self.idle.is_empty() {
             spare.next();

@@ -155,6 +155,8 @@ impl Run {
             Pace::Parked
         } else if self.open.len() == self.vus() {
             Pace::Busy(late_at)
+        } else if due > self.at && item > self.ceiling {
+            Pace::Starved(Some(due))
         } else if due > self.at {
             Pace::WaitUntil(due)
         } else if item >= self.ceiling {
