@@ -20,13 +20,14 @@ use hyperscale_core::directory::{Directory, Name, Scope, SecretHash};
 use hyperscale_core::ids::NodeId;
 use hyperscale_core::plan::split_port;
 use hyperscale_core::time::Instant;
+use hyperscale_core::vitals::Trouble;
 use tokio::sync::watch;
 
 use super::caller::{Caller, TENANT};
 use super::edge::Visit;
 use super::{Answer, Api, GATES, Problem, jobs};
 use crate::clock;
-use crate::trust::Secret;
+use crate::trust::{RoleName, Secret};
 
 /// A copy of the directory counts for so long.
 const TRUE_FOR: Duration = Duration::from_secs(1);
@@ -199,7 +200,10 @@ impl Api {
             }
             let is_enough = is_newer || (is_lenient && self.bearer(&secret).is_ok());
             if !is_enough {
-                return Err(Box::new(Refusal::NotReady.into()));
+                let trouble = self.site.monitor.vitals(RoleName::Gate).and_then(|of| of.trouble);
+                let is_stalled = trouble == Some(Trouble::Stalled);
+                let refusal = if is_stalled { Refusal::DiskStalled } else { Refusal::NotReady };
+                return Err(Box::new(refusal.into()));
             }
         }
         let Bearer { name, scope, tenant, machine: own } = self.bearer(&secret)?;

@@ -35,6 +35,8 @@ pub(super) struct Intake {
     bytes: Shares,
     small: Arc<Semaphore>,
     large: Arc<Semaphore>,
+    /// A check cannot be broken off, so no client has more than half of the places for small ones.
+    checking: Mutex<HashMap<String, Arc<Semaphore>>>,
     pub(super) uploads: Shares,
     pub(super) watchers: Shares,
     /// Watchers that are being told what was, which is large until it is cut down.
@@ -55,6 +57,7 @@ impl Default for Intake {
             bytes: Shares::new(16 * BODY_BYTES_MAX, 4 * BODY_BYTES_MAX),
             small: Arc::new(Semaphore::new(4)),
             large: Arc::new(Semaphore::new(1)),
+            checking: Mutex::default(),
             uploads: Shares::new(16, 4),
             watchers: Shares::new(256, 64),
             catching_up: Semaphore::new(4),
@@ -77,6 +80,12 @@ impl Intake {
         }
         true
     }
+
+    fn places_of(&self, client: &str) -> Arc<Semaphore> {
+        let mut all = self.checking.lock().unwrap_or_else(PoisonError::into_inner);
+        all.retain(|_, places| Arc::strong_count(places) > 1);
+        all.entry(client.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(2))).clone()
+    }
 }
 
 impl Api {
@@ -89,9 +98,10 @@ impl Api {
         let text = String::from_utf8(bytes);
         let text = text.map_err(|_| Problem::bad_request("the plan is not UTF-8 text"))?;
         let lane = if text.len() > SMALL_BYTES { &self.intake.large } else { &self.intake.small };
+        let own = self.intake.places_of(&self.caller.name).acquire_owned().await;
         let turn = lane.clone().acquire_owned().await;
         let checked = tokio::task::spawn_blocking(move || {
-            let _held = (turn, share);
+            let _held = (own, turn, share);
             plan::checked(&text)
         });
         checked.await.map_err(|_| Problem::unexpected())?

@@ -298,6 +298,8 @@ mod tests {
         assert_eq!(called(Function::Replace, &[&long, "a", &long]), "?");
         assert_eq!(called(Function::Replace, &[&long, "", &long]), "?");
         assert_eq!(called(Function::Join, &[&list, &long]), "?");
+        let repeated = format!("({}){{30000}}", &long[..60_000]);
+        assert_eq!(called(Function::RandomMatch, &[&repeated]), "?");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Texts that a regular expression matches, drawn: `random_match`.
 
+use hyperscale_core::plan::expression::Value;
 use regex_syntax::ParserBuilder;
 use regex_syntax::hir::{Class, Hir, HirKind};
 
@@ -14,6 +15,7 @@ pub(super) struct Pattern(Hir);
 
 impl Pattern {
     pub(super) fn new(text: &str) -> Option<Self> {
+        let text = Some(text).filter(|text| text.len() <= PARTS_MAX as usize)?;
         ParserBuilder::new().unicode(false).utf8(false).build().parse(text).ok().map(Self)
     }
 
@@ -26,7 +28,7 @@ impl Pattern {
 }
 
 fn append(of: &Hir, draw: &impl Fn(u64) -> u64, text: &mut Vec<u8>, left: &mut u32) -> Option<()> {
-    *left = left.checked_sub(1)?;
+    *left = left.checked_sub(1).filter(|_| text.len() <= Value::BYTES_MAX)?;
     match of.kind() {
         HirKind::Empty | HirKind::Look(_) => {}
         HirKind::Literal(bytes) => text.extend_from_slice(&bytes.0),

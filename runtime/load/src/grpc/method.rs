@@ -47,6 +47,7 @@ impl Methods {
     /// # Errors
     /// What is wrong with it.
     pub fn new(descriptors: &[u8]) -> Result<Self, String> {
+        super::vetting::vet(descriptors)?;
         DescriptorPool::decode(descriptors).map(Self).map_err(|error| error.to_string())
     }
 

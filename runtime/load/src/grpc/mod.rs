@@ -11,6 +11,7 @@ mod counter;
 mod fit;
 mod method;
 pub mod reflection;
+mod vetting;
 
 pub(crate) use counter::Counter;
 pub use method::{Method, Methods, Unknown};

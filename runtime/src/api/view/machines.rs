@@ -148,7 +148,10 @@ impl Group<'_> {
         Some(if all == 0 {
             format!("there are no {who}: it needs a machine that is more than a worker")
         } else if silent * 2 >= all {
-            format!("{silent} of {all} {who} are silent, so {what} stands: start them, or {repair}")
+            format!(
+                "{silent} of {all} {who} are silent. If they are down, {what} takes no job: start \
+                 them. Only if they are gone for good, and not merely cut off from here: {repair}"
+            )
         } else if silent > 0 {
             let after = replace_after.as_secs();
             let then = match self.has_spare {
