@@ -3,7 +3,7 @@
 
 mod admin;
 
-pub use admin::{Admin, AdminReply, CheckIn};
+pub use admin::{Admin, AdminReply, CheckIn, Reader};
 
 use std::time::Duration;
 

@@ -63,6 +63,7 @@ invariants! {
     NetworkHeld = "network-held",
     PeerConfirmed = "peer-confirmed",
     CompatibleOnly = "compatible-only",
+    FormatAgreed = "format-agreed",
     HostileHarmless = "hostile-harmless",
     TerminalEventually = "terminal-eventually",
     Converge = "converge",

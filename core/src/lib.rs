@@ -29,6 +29,7 @@ pub mod effect;
 pub mod files;
 mod fixed;
 pub mod flow;
+pub mod format;
 pub mod gate;
 pub mod health;
 pub mod hold;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::bounded::BoundedVec;
+use crate::format::Format;
 use crate::ids::{LogIndex, NodeId, Term};
 use crate::limits::SESSIONS_MAX;
 
@@ -36,6 +37,9 @@ pub struct GroupVitals {
     pub members: BoundedVec<(NodeId, bool), SESSIONS_MAX>,
     /// The entry that names them is committed.
     pub is_settled: bool,
+    /// What the group has agreed on.
+    #[serde(default)]
+    pub format: Format,
 }
 
 /// Why a node is of no use.

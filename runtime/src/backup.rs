@@ -3,14 +3,14 @@
 //! ```text
 //! "HYSB" | format u16 | (SHA-256 | length u64 | bytes)*
 //! ```
-//! Numbers are little-endian, and the format is that of journals. The first entry is the ledger,
-//! the last is empty: a file that was cut off is told from one that is whole.
+//! Numbers are little-endian, and the format is that on which the gates had agreed. The first
+//! entry is the ledger, the last is empty: a file that was cut off is told from a whole one.
 
 use std::io::{self, Read};
 
+use hyperscale_core::format::Format;
 use hyperscale_core::gate::Backup;
 use hyperscale_core::ids::FileHash;
-use hyperscale_core::journal::segment::VERSION;
 use hyperscale_core::limits::SNAPSHOT_MAX;
 use hyperscale_core::plan::StoredFile;
 use hyperscale_core::wire::codec;
@@ -22,7 +22,7 @@ const MAGIC: [u8; 4] = *b"HYSB";
 /// The file, piece by piece. An archive that the shelf lacks is left out: the ledger has the
 /// result of its job, or has forgotten the job.
 pub(crate) fn pieces(
-    ledger: Vec<u8>,
+    (ledger, format): (Vec<u8>, Format),
     archives: Vec<StoredFile>,
     shelf: Shelf,
 ) -> impl Iterator<Item = Vec<u8>> {
@@ -31,7 +31,7 @@ pub(crate) fn pieces(
         let StoredFile { hash, bytes: length } = files::name(&bytes);
         [[&hash.bytes()[..], &length.to_le_bytes()].concat(), bytes]
     });
-    [[&MAGIC[..], &VERSION.to_le_bytes()].concat()].into_iter().chain(entries)
+    [[&MAGIC[..], &format.get().to_le_bytes()].concat()].into_iter().chain(entries)
 }
 
 /// Reads a file to its end; its archives go to the shelf, if there is one.
@@ -42,10 +42,10 @@ pub fn read(mut file: impl Read, shelf: Option<&Shelf>) -> io::Result<Backup> {
     if take(&mut file).ok() != Some(MAGIC) {
         return Err(io::Error::other("it is no backup of Hyperscale"));
     }
-    let format = u16::from_le_bytes(take(&mut file)?);
-    if format != VERSION {
-        let why =
-            format!("it has format {format}, this build {VERSION}: use the one that wrote it");
+    let format = Format::new(u16::from_le_bytes(take(&mut file)?));
+    if !format.is_known() {
+        let known = format!("this build reads {} to {}", Format::OLDEST, Format::NEWEST);
+        let why = format!("it has format {format}, {known}: use the one that wrote it");
         return Err(io::Error::other(why));
     }
     let backup = codec::decode(&entry(&mut file)?).map_err(io::Error::other)?;
@@ -90,12 +90,15 @@ mod tests {
         from.keep(archive, b"archive"[..].into());
         let ledger = codec::encode(&Backup::default(), SNAPSHOT_MAX).unwrap();
         let file: Vec<u8> =
-            pieces(ledger, vec![files::name(b"lost"), archive], from).flatten().collect();
+            pieces((ledger, Format::OLDEST), vec![files::name(b"lost"), archive], from)
+                .flatten()
+                .collect();
         assert_eq!(read(&file[..], Some(&to)).unwrap(), Backup::default());
         assert_eq!(to.read(archive.hash, 0, archive.bytes).unwrap(), b"archive");
         for at in 0..file.len() {
             let mut flipped = file.clone();
-            flipped[at] ^= 1;
+            // The lowest bit turns a format into another that reads the same.
+            flipped[at] ^= 2;
             assert!(read(&file[..at], None).is_err() && read(&flipped[..], None).is_err(), "{at}");
         }
     }

@@ -14,6 +14,7 @@ use hyperscale_core::consensus::Message as GroupMessage;
 use hyperscale_core::consensus::{
     ConsensusConfig, Entry, Group, GroupRecord, Member, Membership, SnapshotMetadata,
 };
+use hyperscale_core::format::Format;
 use hyperscale_core::gate::{Backup, GateCommand};
 use hyperscale_core::ids::{DiskId, GroupId, LogIndex, Lsn, Term};
 use hyperscale_core::journal::{LedgerSnapshot, Record, RecoverError, Recovered, Snapshot};
@@ -98,23 +99,25 @@ pub fn found(dir: &Path, owner: Subject, how: Founding) -> Result<Founded, Store
     Ok(Founded { disk: disk.id, group })
 }
 
-/// Makes `dir` the disk of the only gate of a new group, which goes on from a ledger.
+/// Makes `dir` the disk of the only gate of a new group, which goes on from a ledger. It has the
+/// newest format: there is no older build to go back to.
 ///
 /// # Errors
 /// As [`found`], but the directory has to be emptied before another try.
-pub fn found_from(dir: &Path, owner: Subject, from: Backup) -> Result<(), StoreError> {
-    let Founded { disk, group } = found(dir, owner, Founding::Init)?;
+pub fn found_from(dir: &Path, owner: Subject, from: Backup) -> Result<Founded, StoreError> {
+    let founded @ Founded { disk, group } = found(dir, owner, Founding::Init)?;
     let membership = Membership::of_one(Member { node: owner.node, disk });
     let (group, index, term) = (group.unwrap_or_default(), from.index, Term::new(1));
     let head =
         SnapshotMetadata { group, membership, index, term, index_term: term, ..Default::default() };
-    let snapshot = Snapshot { head, ledger: LedgerSnapshot::Gate(Box::new(from.ledger)) };
+    let ledger = LedgerSnapshot::Gate(Box::new(from.ledger)).of_format(Format::NEWEST);
+    let snapshot = Snapshot { head, ledger };
     let Disk { mut journal, recovered, .. } = Disk::open(dir, owner, Expect::Formed)?;
     journal.checkpoint(recovered.last, Box::new(snapshot))?;
     journal.close()?;
     // Without room a snapshot is passed over, which is harmless for every other than this one.
     match Disk::look(dir, owner)? {
-        Some((_, Recovered { snapshot: Some(_), .. })) => Ok(()),
+        Some((_, Recovered { snapshot: Some(_), .. })) => Ok(founded),
         _ => Err(StoreError::Io { path: dir.to_owned(), error: ErrorKind::StorageFull.into() }),
     }
 }

@@ -10,10 +10,11 @@ use hyperscale_core::api::{Reply, Update};
 use hyperscale_core::config::{GateConfig, ManagerConfig, WorkerConfig};
 use hyperscale_core::consensus::ConsensusConfig;
 use hyperscale_core::effect::FileOrder;
+use hyperscale_core::format::Format;
 use hyperscale_core::gate::Gate;
 use hyperscale_core::ids::{Boot, CallId, ClusterId, DiskId, JobId, NodeId};
 use hyperscale_core::input::Input;
-use hyperscale_core::journal::{RecoverError, Recovered, segment};
+use hyperscale_core::journal::{RecoverError, Recovered};
 use hyperscale_core::limits;
 use hyperscale_core::machine::Role;
 use hyperscale_core::manager::Manager;
@@ -246,10 +247,12 @@ impl<'a> Start<'a> {
             build: env!("CARGO_PKG_VERSION").to_owned(),
             environment: environment.unwrap_or_else(|| DEFAULT_ENVIRONMENT.to_owned()),
             features: Features::of_minor(VERSION.minor),
-            format: segment::VERSION,
+            format: Format::OLDEST,
+            newest: Format::NEWEST,
         };
         let identity = self.options.identity.clone();
-        Ok(Running { endpoint: Endpoint { hello, identity, peers, inbox }, pulse, task })
+        let endpoint = Endpoint { hello, identity, pulse: Some(pulse.clone()), peers, inbox };
+        Ok(Running { endpoint, pulse, task })
     }
 }
 

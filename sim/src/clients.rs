@@ -8,9 +8,11 @@ mod history;
 mod sim_client;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use hyperscale_core::api::{Command, Reply, Tenant};
+use hyperscale_core::api::{Admin, Command, Reply, Tenant};
 use hyperscale_core::digest;
+use hyperscale_core::directory::Amendment;
 use hyperscale_core::ids::{CallId, WorkflowIx};
 use hyperscale_core::input::Input;
 
@@ -19,7 +21,7 @@ use crate::faults::{Fault, lies, strange};
 use crate::hosts::Hosts;
 use crate::ids::{ClientIx, HostIx, Place};
 use crate::jobs::{SideQuestion, SideRequest};
-use crate::network::{Cargo, Flight};
+use crate::network::{Cargo, Flight, versions};
 use crate::world::queue::Event;
 use crate::world::{Director, Stage};
 
@@ -149,7 +151,8 @@ impl Clients {
         gates.map(|gate| (gate, self.call_aside("aside", command.clone()))).collect()
     }
 
-    /// What a fault makes others say to a living process: strangers, liars, far too many clients.
+    /// What a fault makes others say to a living process: strangers, liars, an operator, far too
+    /// many clients.
     pub fn disturb(&mut self, stage: &mut Stage, hosts: &Hosts, fault: &Fault) -> Vec<Input> {
         match fault {
             Fault::Accost { host, bits } if let Some(node) = hosts[*host].node() => {
@@ -165,6 +168,17 @@ impl Clients {
                 let sampled = Input::Sampled(slowness.sample(stage.now()));
                 let calls = slowness.questions().map(|command| self.call_aside("many", command));
                 std::iter::once(sampled).chain(calls).collect()
+            }
+            Fault::Operate { host, finalizes } => {
+                stage.is_finalizing = true;
+                let newest = Amendment::ReplaceAfter(Duration::from_nanos(stage.now()));
+                let asked =
+                    if *finalizes { Admin::Finalize } else { Admin::Amend(Box::new(newest)) };
+                let call = self.call_aside("operator", Command::Admin(asked));
+                versions::reads_newest(hosts[*host].status().minor)
+                    .then_some(call)
+                    .into_iter()
+                    .collect()
             }
             _ => Vec::new(),
         }

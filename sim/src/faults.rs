@@ -360,6 +360,13 @@ pub enum Fault {
         /// How badly.
         slowness: Slowness,
     },
+    /// An operator is sure that everybody is upgraded, and rolls no voter back from here on.
+    Operate {
+        /// At which gate.
+        host: HostIx,
+        /// They finalize the upgrade, or want something that only the newest format has.
+        finalizes: bool,
+    },
 }
 
 impl Fault {

@@ -165,6 +165,8 @@ impl Host {
         self.status.life += 1;
         let life = self.status.life;
         let minor = versions::minor_of_life(&stage.case, (self.ix, life), is_calm);
+        let is_pinned = stage.is_finalizing && self.has_journal;
+        let minor = if is_pinned { minor.max(VERSION.minor) } else { minor };
         stage.tally.minors += u64::from(life > 1 && minor != self.status.minor);
         self.status.minor = minor;
         self.engine.begin_life(life);

@@ -17,8 +17,9 @@ use crate::world::{CaseResult, World};
 
 /// Below so many seeds the thresholds are printed and not enforced.
 pub const SEEDS_MIN: u64 = 100;
-/// Seeds tried to show that switching a class off changes a trace.
-const PROOFS: usize = 3;
+/// Seeds tried to show that switching a class off changes a trace; the first that does ends it. A
+/// fault may strike where it changes nothing, as messages are withheld that nobody sends.
+const PROOFS: usize = 12;
 
 /// Something that seeds must show: what, in which share of all in per cent, the class without which
 /// nothing does, and whether one shows it.
@@ -37,6 +38,7 @@ const MARKS: &[Mark] = &[
     ("a stuck worker", 1, None, |seed| seed.count(Stat::WorkerStuck) > 0),
     ("a recovery", 10, None, |seed| seed.recoveries > 0),
     ("an upgrade or a downgrade", 10, SKEW, |seed| seed.tally.minors > 0),
+    ("a finalized upgrade", 2, SKEW, |seed| seed.tally.finalized > 0),
     ("messages of a newer minor", 10, SKEW, |seed| seed.tally.unknown > 0),
     ("a throttled worker", 5, STRAIN, |seed| {
         seed.count(Stat::GuardThrottled) + seed.count(Stat::GuardStopping) > 0

@@ -132,7 +132,7 @@ fn entry_of(record: &Record) -> Option<(Term, LogIndex, Option<&Membership>)> {
     fn of<C>(entry: &Entry<C>) -> (Term, LogIndex, Option<&Membership>) {
         let members = match &entry.payload {
             Payload::Membership(members) => Some(members),
-            Payload::Opened | Payload::Command(_) => None,
+            Payload::Opened | Payload::Command(_) | Payload::Format(_) => None,
         };
         (entry.term, entry.index, members)
     }

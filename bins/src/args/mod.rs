@@ -78,6 +78,9 @@ pub(crate) enum Command {
     Status {
         /// The job, j17 or 17; all if left out
         job: Option<String>,
+        /// List jobs as far as one gate has them, which takes no majority
+        #[arg(long, conflicts_with = "job")]
+        stale: bool,
         /// Print the API's JSON
         #[arg(long)]
         json: bool,
@@ -168,7 +171,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         remote: Remote,
     },
-    /// Show the cluster as a gate sees it, or back it up; found, join and inspect a node's state
+    /// Show, back up or upgrade the cluster; found, join and inspect a node's state
     Cluster {
         #[command(subcommand)]
         action: Option<Formation>,

@@ -150,6 +150,18 @@ pub(crate) enum Formation {
         /// Where to
         file: PathBuf,
     },
+    /// Show how far an upgrade is: who reads which format of logs and snapshots
+    Upgrade {
+        /// Begin to write the newest format, if all read it. Older builds cannot come back then
+        #[arg(long)]
+        finalize: bool,
+    },
+    /// Show what holds for all machines, or change it
+    Settings {
+        /// A machine that is silent for so long loses its gate and its manager
+        #[arg(long, value_name = "TIME")]
+        replace_after: Option<RawDuration>,
+    },
     /// Found a group: once, on its first gate or manager
     Init {
         /// The node's TOML file

@@ -6,13 +6,15 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hyperscale_core::ids::{ClusterId, DiskId, NodeId};
+use hyperscale_core::gate::Backup;
+use hyperscale_core::ids::{ClusterId, DiskId, LogIndex, NodeId};
 use hyperscale_core::wire::frame::MAGIC;
 use hyperscale_runtime::config::{self, VoterFile};
 use hyperscale_runtime::formation::{self, Founded, Founding, Standing};
 use hyperscale_runtime::transport::Dial;
 use hyperscale_runtime::trust::{RoleName, Subject};
 
+use super::upgrade;
 use crate::args::{Formation, Remote};
 use crate::exit::Exit;
 use crate::failure::Failure;
@@ -32,9 +34,17 @@ struct Voter {
 ///
 /// # Errors
 /// Exit 104; nothing was changed unless the message says so.
-pub(crate) async fn perform(action: &Formation, remote: &Remote) -> Result<Exit, Failure> {
+pub(crate) async fn perform(
+    action: &Formation,
+    remote: &Remote,
+    json: bool,
+) -> Result<Exit, Failure> {
     let lines = match action {
         Formation::Backup { file } => return super::saving::backup(remote, file).await,
+        Formation::Upgrade { finalize } => return upgrade::show(remote, *finalize, json).await,
+        Formation::Settings { replace_after } => {
+            return upgrade::settings(remote, replace_after.map(|span| span.0), json).await;
+        }
         Formation::Init { config } => founded(config, Founding::Init)?,
         Formation::Join { config } => founded(config, Founding::Join)?,
         Formation::Replace { config, disk } => founded(config, Founding::Replace(*disk))?,
@@ -77,7 +87,16 @@ fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
              join`. For a new group, stop its peers first"
         )));
     }
-    let Founded { disk, group } = formation::found(&dir, owner, how).map_err(Failure::invalid)?;
+    let founded = match (how, owner.role) {
+        // Who joins learns the format from a snapshot, and there is none before the first entry.
+        (Founding::Init, RoleName::Gate) => formation::found_from(
+            &dir,
+            owner,
+            Backup { index: LogIndex::new(1), ..Backup::default() },
+        ),
+        _ => formation::found(&dir, owner, how),
+    };
+    let Founded { disk, group } = founded.map_err(Failure::invalid)?;
     let mut lines = vec![format!("{}: {owner}, disk {disk}", dir.display())];
     lines.push(match (how, group) {
         (Founding::Init, Some(group)) => format!("founded group {group} with this node alone"),

@@ -15,6 +15,7 @@ mod saving;
 mod scaffold;
 mod serve;
 mod settings;
+mod upgrade;
 mod windows;
 
 use crate::args::{About, Command, ConfigAction, DebugAction, SummaryMode};
@@ -50,7 +51,8 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
         Command::Report(args) => kept::report(args).await,
         Command::Doctor => doctor::print(color),
         Command::Submit(args) => remote::submit(args, color).await,
-        Command::Status { job, json, remote } => {
+        Command::Status { stale: true, json, remote, .. } => remote::stale(remote, *json).await,
+        Command::Status { job, json, remote, .. } => {
             remote::status(remote, job.as_deref(), *json).await
         }
         Command::Watch { job, quiet, json, remote, shown } => {
@@ -80,8 +82,8 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
         }
         Command::Authority(args) => authority::perform(args),
         Command::Config { action: ConfigAction::Explain { file } } => settings::explain(file),
-        Command::Cluster { action: Some(action), remote, .. } => {
-            cluster::perform(action, remote).await
+        Command::Cluster { action: Some(action), json, remote } => {
+            cluster::perform(action, remote, *json).await
         }
         Command::Cluster { action: None, json, remote } => remote::cluster(remote, *json).await,
         Command::Gate(args) => daemon::serve(args, nodes::run_gate).await,

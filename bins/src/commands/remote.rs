@@ -200,15 +200,7 @@ pub(crate) async fn status(
         if json {
             output::json(&jobs)?;
         } else {
-            for job in &jobs.jobs {
-                let status = standing(&job.status, job.position);
-                let submitted = job.times.submitted_at.as_deref().unwrap_or("-");
-                let marks = marks(job.degraded, job.thresholds_failed);
-                output::line(format_args!(
-                    "{:<8} {status:<12} {submitted:<21} {:<16} {}{marks}",
-                    job.id, job.tenant, job.name
-                ))?;
-            }
+            list(&jobs.jobs)?;
         }
         return Ok(Exit::Ok);
     };
@@ -233,6 +225,31 @@ pub(crate) async fn status(
         ))?;
     }
     Ok(Exit::Ok)
+}
+
+pub(crate) async fn stale(remote: &Remote, json: bool) -> Result<Exit, Failure> {
+    let known: view::StaleJobs = client(remote)?.read("/v1/stale/jobs").await?;
+    if json {
+        return output::json(&known).map(|()| Exit::Ok);
+    }
+    list(&known.jobs)?;
+    output::note(&match known.age_ms {
+        Some(ms) => format!("as of {} s ago, when this gate last had a majority", ms / 1000),
+        None => "as far as this gate has it, which may be of any age".to_owned(),
+    });
+    Ok(Exit::Ok)
+}
+
+fn list(jobs: &[view::JobLine]) -> Result<(), Failure> {
+    jobs.iter().try_for_each(|job| {
+        let status = standing(&job.status, job.position);
+        let submitted = job.times.submitted_at.as_deref().unwrap_or("-");
+        let marks = marks(job.degraded, job.thresholds_failed);
+        output::line(format_args!(
+            "{:<8} {status:<12} {submitted:<21} {:<16} {}{marks}",
+            job.id, job.tenant, job.name
+        ))
+    })
 }
 
 fn times(times: &view::Times) -> Result<(), Failure> {

@@ -15,7 +15,7 @@ use std::time::Duration;
 use hyperscale_core::directory::{Address, Name, Scope, Token};
 use hyperscale_core::time::WallTime;
 use hyperscale_runtime::agent::{Agent, End, Folder, Founding, Newcomer, Origin, State, Work};
-use hyperscale_runtime::api::machines::{check, checked_name};
+use hyperscale_runtime::api::machines::{check, check_replace_after, checked_name};
 use hyperscale_runtime::config::{self, available_cores};
 use hyperscale_runtime::monitor::Monitor;
 use hyperscale_runtime::trust::{Authority, Secret};
@@ -30,8 +30,6 @@ use crate::output;
 use crate::service::{self, Service};
 
 const REPLACE_AFTER: Duration = Duration::from_mins(10);
-/// Below that a restart would be a loss.
-const REPLACE_AFTER_MIN: Duration = Duration::from_secs(10);
 /// The join token that is printed ends up in logs and histories.
 const JOINS_FOR: Duration = Duration::from_hours(24);
 /// The port of probes, counted from the first.
@@ -191,11 +189,7 @@ async fn found(
     known: Option<State>,
 ) -> Result<State, Failure> {
     let replace_after = args.replace_after.map_or(REPLACE_AFTER, |span| span.0);
-    if replace_after < REPLACE_AFTER_MIN {
-        return Err(Failure::invalid(format!(
-            "--replace-after is {replace_after:?}, and has to be {REPLACE_AFTER_MIN:?} or more"
-        )));
-    }
+    check_replace_after(replace_after).map_err(Failure::invalid)?;
     let authority = args
         .authority
         .as_deref()

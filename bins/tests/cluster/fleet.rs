@@ -26,6 +26,8 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct Fleet {
     processes: BTreeMap<u16, Child>,
+    /// Machines that have another build than that under test.
+    pub(crate) builds: BTreeMap<u16, String>,
     /// Descriptors that a machine may have.
     pub(crate) descriptors: u32,
     pub(crate) target: Target,
@@ -43,7 +45,15 @@ impl Fleet {
         let runtime = runtime_in(&network);
         let target = Target::start(runtime.handle(), network.hub());
         let dir = tempfile::tempdir().unwrap();
-        Self { processes: BTreeMap::new(), descriptors: 4096, target, runtime, network, dir }
+        Self {
+            processes: BTreeMap::new(),
+            builds: BTreeMap::new(),
+            descriptors: 4096,
+            target,
+            runtime,
+            network,
+            dir,
+        }
     }
 
     /// Founds a cluster on a machine; gives what follows `serve` in the line that it prints.
@@ -218,7 +228,7 @@ impl Fleet {
         command.args([
             "-c",
             &format!("ulimit -n {} && exec \"$0\" \"$@\"", self.descriptors),
-            program(),
+            self.builds.get(&machine).map_or(program(), String::as_str),
         ]);
         command
             .env_clear()

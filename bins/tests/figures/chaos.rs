@@ -1,5 +1,6 @@
 //! Five machines of `hyperscale serve` are killed, frozen, cut off, restarted, wiped and have their
-//! disks filled, while jobs of numbered requests run. `HYPERSCALE_MINUTES` says for how long.
+//! disks filled and slowed, while jobs of numbered requests run.
+//! `HYPERSCALE_MINUTES` says for how long.
 
 use std::fs;
 use std::thread::sleep;
@@ -8,10 +9,12 @@ use std::time::{Duration, Instant};
 use hyperscale_runtime::boot::entropy;
 use rustix::process::Signal;
 
+use crate::drive::Drive;
 use crate::fleet::{Fleet, LIMIT};
-use crate::harness::{Small, counter, until};
+use crate::harness::{counter, until};
 
 const MACHINES: u16 = 5;
+const MEGABYTES: usize = 48;
 const SECONDS: u64 = 25;
 
 pub(crate) fn take() -> String {
@@ -19,7 +22,7 @@ pub(crate) fn take() -> String {
     let mut fleet = Fleet::new(MACHINES + 1);
     assert!(fleet.network.has_cuts(), "this needs root and network namespaces");
     let disks: Vec<_> =
-        (0..MACHINES).map(|machine| Small::at(fleet.folder(machine), 32).unwrap()).collect();
+        (0..MACHINES).map(|machine| Drive::at(fleet.folder(machine), MEGABYTES)).collect();
     let mut join = fleet.found(0, &["--new", "--replace-after", "10s"]);
     (1..MACHINES).for_each(|machine| fleet.start(machine, &join));
     fleet.settled(0, MACHINES);
@@ -53,12 +56,13 @@ pub(crate) fn take() -> String {
 }
 
 /// One fault of one machine, for longer or shorter than it takes to be replaced.
-fn strike(fleet: &mut Fleet, disks: &[Small], join: &[String]) {
+fn strike(fleet: &mut Fleet, disks: &[Drive], join: &[String]) {
     let (machine, lasts) =
         ((entropy() % u64::from(MACHINES)) as u16, Duration::from_secs(1 + entropy() % 15));
-    let disk = &disks[usize::from(machine)].0;
-    let fault =
-        ["kill", "freeze", "cut", "cut one way", "fill", "restart", "wipe"][entropy() as usize % 7];
+    let drive = &disks[usize::from(machine)];
+    let disk = &drive.dir;
+    let faults = ["kill", "freeze", "cut", "cut one way", "fill", "slow", "restart", "wipe"];
+    let fault = faults[entropy() as usize % faults.len()];
     println!("  m{machine}: {fault} for {lasts:?}");
     let others = (0..MACHINES).filter(|other| *other != machine).map(Fleet::node);
     match fault {
@@ -67,7 +71,9 @@ fn strike(fleet: &mut Fleet, disks: &[Small], join: &[String]) {
             fleet.network.cut(other, Fleet::node(machine));
             (fault == "cut").then(|| fleet.network.cut(Fleet::node(machine), other));
         }),
-        "fill" => drop(fs::write(disk.join("filler"), vec![1; 32 << 20])),
+        "fill" => drop(fs::write(disk.join("filler"), vec![1; MEGABYTES << 20])),
+        // A sync is some five writes.
+        "slow" => drive.limit(Some(2 + entropy() % 20)),
         "restart" => {
             fleet.signal(machine, Signal::Term);
             assert_eq!(until("it ends", LIMIT, || fleet.ended(machine)), 0);
@@ -78,6 +84,7 @@ fn strike(fleet: &mut Fleet, disks: &[Small], join: &[String]) {
     match fault {
         "freeze" => fleet.signal(machine, Signal::Cont),
         "cut" | "cut one way" => fleet.network.heal(),
+        "slow" => drive.limit(None),
         "fill" => fs::remove_file(disk.join("filler")).unwrap(),
         _ => {
             for entry in fs::read_dir(disk).unwrap().flatten().filter(|_| fault == "wipe") {

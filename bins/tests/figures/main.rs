@@ -30,6 +30,7 @@ shared! {
 }
 
 mod chaos;
+mod drive;
 mod history;
 
 use std::process::ExitCode;

@@ -5,9 +5,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::directory::{Amendment, Directory, Name, Objection, Tier};
+use crate::format::Format;
 use crate::ids::{JobId, LogIndex, NodeId};
 use crate::plan::StoredFile;
 use crate::vitals::Vitals;
+use crate::wire::Formats;
 
 /// What is asked. Whether the caller may is known by now.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -24,6 +26,12 @@ pub enum Admin {
     Tenant(JobId),
     /// The ledger with everything that was committed before.
     Backup,
+    /// Which formats everybody reads.
+    Formats,
+    /// The same; if that is the newest of this build, the groups agree on it.
+    Finalize,
+    /// The jobs as far as this gate has them. Needs no quorum.
+    Jobs,
 }
 
 /// What is answered.
@@ -39,8 +47,22 @@ pub enum AdminReply {
     Survey(Box<Directory>, Vec<(NodeId, Duration, CheckIn)>),
     /// The job's, if the job is known.
     Tenant(Option<Name>),
-    /// The bytes of a [`Backup`](crate::gate::Backup), and the archives that belong to it.
-    Backup(Vec<u8>, Vec<StoredFile>),
+    /// The bytes of a [`Backup`](crate::gate::Backup), their format, and the archives that belong
+    /// to it.
+    Backup(Vec<u8>, Format, Vec<StoredFile>),
+    /// What the gates have agreed on, and everybody who has to read it.
+    Formats(Format, Vec<Reader>),
+}
+
+/// One who has to read the agreed format.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Reader {
+    /// The node, or the machine.
+    pub node: NodeId,
+    /// Its group; none of a machine that may get a seat.
+    pub tier: Option<Tier>,
+    /// What it said. Nothing: it is down, out of reach, or of a build that does not say.
+    pub formats: Option<Formats>,
 }
 
 /// What a machine tells every gate once a second.
@@ -50,6 +72,9 @@ pub struct CheckIn {
     pub version: LogIndex,
     /// Its build.
     pub build: Name,
+    /// The newest format that its build reads.
+    #[serde(default)]
+    pub reads: Format,
     /// Its gate, if it runs one.
     pub gate: Option<Vitals>,
     /// Its manager, likewise.

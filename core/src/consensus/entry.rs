@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Membership;
+use crate::format::Format;
 use crate::ids::{DiskId, LogIndex, Term};
 
 /// An entry of a group's log.
@@ -23,7 +24,7 @@ impl<C> Entry<C> {
     pub fn command(&self) -> Option<&C> {
         match &self.payload {
             Payload::Command(command) => Some(command),
-            Payload::Opened | Payload::Membership(_) => None,
+            Payload::Opened | Payload::Membership(_) | Payload::Format(_) => None,
         }
     }
 }
@@ -49,6 +50,8 @@ pub enum Payload<C> {
     Membership(Membership),
     /// Something for the ledger.
     Command(C),
+    /// Once this is committed, entries and snapshots may be of this format.
+    Format(Format),
 }
 
 /// Names a submission: one origin is applied at most once.

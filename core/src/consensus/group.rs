@@ -10,6 +10,7 @@ use super::raft::Raft;
 use super::state::State;
 use super::{ConsensusConfig, Event, GroupRecord, Input, Member, Membership, SnapshotMetadata};
 use crate::digest::Digest;
+use crate::format::Format;
 use crate::ids::{Boot, DiskId, Fence, GroupId, LogIndex, Lsn, NodeId, Term};
 use crate::invariant::Violation;
 use crate::journal::{LedgerSnapshot, RecoverError};
@@ -176,8 +177,8 @@ impl<C: Command> Group<C> {
         entries.filter_map(|entry| Some((entry.index, entry.command()?)))
     }
 
-    /// How this member is.
-    pub fn vitals(&self, now: Instant) -> Vitals {
+    /// How this member is, whose ledger has this format.
+    pub fn vitals(&self, now: Instant, format: Format) -> Vitals {
         let troubles = [
             (!self.raft.takes_part, Trouble::Withdrawn),
             (self.is_stalled(), Trouble::Stalled),
@@ -192,6 +193,7 @@ impl<C: Command> Group<C> {
             committed: self.committed(),
             members: members.try_into().unwrap_or_default(),
             is_settled: self.state.log().membership_index() <= self.committed(),
+            format,
         };
         let trouble = troubles.into_iter().find_map(|(holds, trouble)| holds.then_some(trouble));
         Vitals { trouble, group: Some(group), ..Vitals::default() }

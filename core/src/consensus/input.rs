@@ -1,6 +1,7 @@
 //! What can happen to a group, and what it tells its role.
 
 use super::Message;
+use crate::format::Format;
 use crate::ids::{LogIndex, Lsn, NodeId, Term};
 use crate::journal::LedgerSnapshot;
 use crate::machine::Events;
@@ -24,6 +25,8 @@ pub enum Input<C> {
     /// A decision of the leader: into the log at `Group::next_index`, or nowhere. It is gone when
     /// leadership is lost before it is committed; dropped if `Group::leads` does not hold.
     Propose(C),
+    /// The same for a format that the group is to agree on.
+    Raise(Format),
     /// A command of any member, numbered `Group::next_seq`: it is committed once, whoever leads,
     /// if this boot lives to see a quorum. Dropped without a number if `Group::has_room` does not
     /// hold.
@@ -68,6 +71,13 @@ pub enum Event<C> {
         command: C,
         /// Its number, if this boot submitted it.
         seq: Option<u64>,
+    },
+    /// An entry that names a format is committed.
+    Agreed {
+        /// Its place.
+        index: LogIndex,
+        /// The format.
+        format: Format,
     },
     /// A snapshot replaces the ledger. Submissions up to `Group::settled_seq` are in it. The role
     /// takes a snapshot (`Group::snapshot`) next, so that the pieces leave the journal.

@@ -66,7 +66,8 @@ impl<C: Command> Raft<C> {
             Input::Wake => self.on_wake(cx, state),
             Input::Durable(lsn) => self.on_durable(cx, state, lsn),
             Input::Received { from, msg } => self.on_received(cx, state, from, *msg),
-            Input::Propose(command) => self.on_propose(cx, state, command),
+            Input::Propose(command) => self.on_propose(cx, state, Payload::Command(command)),
+            Input::Raise(format) => self.on_propose(cx, state, Payload::Format(format)),
             Input::Submit(command) => self.submissions.on_submit(cx, command),
             Input::Read(ticket) => self.reads.on_read(cx, state.config(), ticket),
             Input::Ledger(ledger) => {
@@ -146,9 +147,9 @@ impl<C: Command> Raft<C> {
         self.election.timer.on_synced(cx, state.config(), slow);
     }
 
-    fn on_propose(&mut self, cx: &mut Cx<'_>, state: &mut State<C>, command: C) {
+    fn on_propose(&mut self, cx: &mut Cx<'_>, state: &mut State<C>, payload: Payload<C>) {
         match self.election.leading_mut().filter(|leading| leading.leads()) {
-            Some(leading) => leading.propose(cx, state, None, Payload::Command(command)),
+            Some(leading) => leading.propose(cx, state, None, payload),
             None => cx.count(Stat::ProposalDropped),
         }
     }
@@ -332,6 +333,7 @@ impl<C: Command> Raft<C> {
                 Payload::Membership(members) => {
                     self.news.extend(self.election.on_members(cx, state, &members));
                 }
+                Payload::Format(format) => self.news.push(Event::Agreed { index, format }),
                 Payload::Command(command) => {
                     let (disk, boot) = (state.me().disk, state.boots());
                     let mine = origin.filter(|origin| (origin.disk, origin.boot) == (disk, boot));

@@ -1,9 +1,12 @@
 //! What changes a directory. Each may be asked for again by who has not heard the answer.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::access::{Name, Policy, SecretHash, Token};
 use super::roster::{Address, Machine, Service, Tier};
+use crate::format::Format;
 use crate::ids::{LogIndex, NodeId};
 
 /// One change.
@@ -23,6 +26,24 @@ pub enum Amendment {
     Restrict(Option<Name>, Policy),
     /// What the autopilot does to a machine, having seen this version of the roster.
     Steer(LogIndex, NodeId, Step),
+    /// A machine loses its seats after so long a silence.
+    ReplaceAfter(Duration),
+}
+
+impl Amendment {
+    /// The oldest format that has it.
+    pub const fn format(&self) -> Format {
+        match self {
+            Self::Join(..)
+            | Self::Move(..)
+            | Self::Serve(..)
+            | Self::Grant(..)
+            | Self::Revoke(_)
+            | Self::Restrict(..)
+            | Self::Steer(..) => Format::OLDEST,
+            Self::ReplaceAfter(_) => Format::new(13),
+        }
+    }
 }
 
 /// What the autopilot does to a machine.
@@ -56,4 +77,6 @@ pub enum Objection {
     Last,
     #[error("the cluster has changed meanwhile")]
     Overtaken,
+    #[error("an older build could not read this: `hyperscale cluster upgrade --finalize` first")]
+    NotFinalized,
 }

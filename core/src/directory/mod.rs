@@ -137,6 +137,7 @@ impl Directory {
                 self.steer(id, step)?
             }
             Amendment::Steer(..) => return Err(Objection::Overtaken),
+            Amendment::ReplaceAfter(silence) => self.replace_after = silence,
         }
         Ok(())
     }

@@ -51,6 +51,7 @@ impl Class {
             | Message::NotOwner(_)
             | Message::Pressure(_)
             | Message::Defer(_)
+            | Message::Formats(_)
             | Message::Swim(_)
             | Message::SessionBeat(_)
             | Message::SessionAck(_) => Class::Control,

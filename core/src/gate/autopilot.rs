@@ -27,6 +27,7 @@ use super::ledger::GateLedger;
 use super::models::GateCommand;
 use crate::api::CheckIn;
 use crate::directory::{Amendment, Directory, Machine, Seat, Service, Step, Tier};
+use crate::format::Format;
 use crate::ids::NodeId;
 use crate::limits::MACHINES_MAX;
 use crate::machine::Cx;
@@ -71,6 +72,7 @@ struct Look<'a> {
     heard: &'a BTreeMap<NodeId, Heard>,
     listed: &'a BTreeMap<NodeId, Instant>,
     directory: &'a Directory,
+    format: Format,
 }
 
 impl Autopilot {
@@ -106,7 +108,8 @@ impl Autopilot {
         if !replica.may_speak(now) {
             return;
         }
-        let look = Look { now, led, heard: &self.heard, listed: &self.listed, directory };
+        let format = replica.formats().agreed;
+        let look = Look { now, led, heard: &self.heard, listed: &self.listed, directory, format };
         for (id, machine) in &directory.roster.machines {
             if look.is_silent(*id) && self.missed.insert(*id) {
                 tracing::warn!(machine = %machine.name, "a machine is silent");
@@ -116,6 +119,12 @@ impl Autopilot {
             let steer = Amendment::Steer(directory.roster.version, id, step);
             replica.propose(cx, GateCommand::Amend(Box::new(steer)));
         }
+    }
+
+    /// The newest format that a machine reads, unless it is silent.
+    pub(super) fn reads(&self, now: Instant, id: NodeId) -> Option<Format> {
+        let heard = self.heard.get(&id)?;
+        (now.since(heard.at) < CheckIn::SILENT_AFTER).then_some(heard.said.reads)
     }
 
     /// How long ago each machine was heard, and what it said.
@@ -201,7 +210,8 @@ impl Look<'_> {
         let seated: Vec<_> = roster.seats(tier, datacenter).map(|(_, of)| &of.datacenter).collect();
         let mut spares: Vec<_> = roster.pool(tier, datacenter).collect();
         spares.retain(|(id, one)| {
-            one.is_eligible() && one.seat(tier).is_none() && self.said(*id).is_some()
+            let can_read = self.said(*id).is_some_and(|said| said.reads >= self.format);
+            one.is_eligible() && one.seat(tier).is_none() && can_read
         });
         spares.sort_by_key(|(_, one)| seated.iter().filter(|of| ***of == one.datacenter).count());
         spares.into_iter().map(|(id, _)| id).collect()

@@ -3,6 +3,7 @@
 use super::ledger::{Applied, GateLedger};
 use super::models::{GateCommand, Intent};
 use crate::consensus::GroupRecord;
+use crate::format::Format;
 use crate::ids::LogIndex;
 use crate::journal::{LedgerSnapshot, Record};
 use crate::replica::Ledger;
@@ -22,14 +23,22 @@ impl Ledger for GateLedger {
         Intent::of(command)
     }
 
+    fn format(command: &GateCommand) -> Format {
+        if let GateCommand::Amend(amendment) = command {
+            amendment.format()
+        } else {
+            Format::OLDEST
+        }
+    }
+
     fn into_snapshot(self) -> LedgerSnapshot {
         LedgerSnapshot::Gate(Box::new(self))
     }
 
     fn from_snapshot(snapshot: LedgerSnapshot) -> Result<Self, &'static str> {
         match snapshot {
-            LedgerSnapshot::Gate(held) => Ok(held.restored()),
-            LedgerSnapshot::Manager(_) => Err("manager"),
+            LedgerSnapshot::Gate(held) | LedgerSnapshot::GateOf(_, held) => Ok(held.restored()),
+            LedgerSnapshot::Manager(_) | LedgerSnapshot::ManagerOf(..) => Err("manager"),
         }
     }
 

@@ -50,6 +50,7 @@ use crate::api::{Refusal, Reply};
 use crate::config::{GateConfig, Topology};
 use crate::consensus::{Group, Input as GroupInput};
 use crate::flow::Level;
+use crate::format::Format;
 use crate::ids::{Boot, JobId, LogIndex, NodeId, WorkflowIx};
 use crate::input::Input;
 use crate::invariant::Violation;
@@ -103,6 +104,11 @@ impl Gate {
     /// The group, read-only.
     pub fn group(&self) -> &Group<GateCommand> {
         self.replica.group()
+    }
+
+    /// The format on which the gates have agreed.
+    pub fn format(&self) -> Format {
+        self.replica.formats().agreed
     }
 
     /// The session under which this gate acts for its jobs; `None` while it acts for none.
@@ -170,6 +176,7 @@ impl Gate {
                 }
             }
             Some(ToGate::Files(msg)) => copies.on_message(cx, from, msg),
+            Some(ToGate::Formats(msg)) => clients.on_formats(cx, replica, from, msg),
             None => cx.count(Stat::MessageForeign),
         }
     }
@@ -179,11 +186,15 @@ impl Gate {
         replica.tell(cx, GroupInput::Wake);
         jobs.health.on_wake(cx);
         copies.on_wake(cx);
-        if peers.on_wake(cx, replica) {
+        let is_beat = peers.on_wake(cx, replica);
+        if is_beat {
             jobs.on_beat(cx, replica);
             copies.on_beat(cx, replica);
         }
         clients.on_wake(cx);
+        if is_beat {
+            clients.on_beat(cx, replica);
+        }
         jobs.on_wake(cx, replica);
         peers.expire(cx, replica);
         clients.ageing.on_wake(cx, replica);
@@ -192,6 +203,7 @@ impl Gate {
     fn on_configured(&mut self, cx: &mut Cx<'_>, topology: Topology) {
         let Topology { peers, retired, datacenters } = topology;
         self.jobs.health.on_configured(&datacenters);
+        self.clients.upgrade.on_configured(&peers, &datacenters);
         self.copies.peers.clone_from(&peers);
         self.peers.on_members(cx, membership::Input::Seeds(peers.clone()));
         self.replica.tell(cx, GroupInput::Configured { peers, retired });
@@ -238,6 +250,7 @@ impl Gate {
             }
             Event::Followed { leader: None } => {}
             Event::Readable { ticket } => clients.on_readable(cx, replica, peers, jobs, ticket),
+            Event::Agreed => clients.on_agreed(cx, replica),
             Event::Installed { before } => {
                 jobs.on_installed(cx, &before, replica.ledger());
                 clients.on_installed(cx);
@@ -247,6 +260,9 @@ impl Gate {
                 story::tell(replica, entry);
                 if let Applied::Archived(job) = outcome {
                     copies.on_archived(cx, replica.ledger(), job);
+                }
+                if let Some(datacenter) = entry.dissolved(replica.ledger()) {
+                    jobs.dispatch.on_dissolved(cx, replica, &mut jobs.health, &datacenter);
                 }
                 clients.on_applied(cx, replica, entry);
                 peers.on_applied(cx, replica, entry);
@@ -355,7 +371,7 @@ impl Role for Gate {
     }
 
     fn vitals(&self, now: Instant) -> Vitals {
-        let vitals = self.group().vitals(now);
+        let vitals = self.group().vitals(now, self.format());
         let trouble = self.peers.is_draining().then_some(Trouble::Draining).or(vitals.trouble);
         Vitals { trouble, work: self.ledger().live_count(), files: self.files().count(), ..vitals }
     }

@@ -2,6 +2,7 @@
 
 use super::ledger::{Applied, GateLedger};
 use super::models::{GateCommand, Job};
+use crate::directory::{Amendment, Name, Step};
 use crate::ids::{Fence, GroupId, JobId, LogIndex, NodeId};
 use crate::replica::Replica;
 
@@ -54,6 +55,14 @@ impl Entry<'_> {
     /// The job that it is about; `None` for keys and sessions.
     pub(super) fn job(&self) -> Option<JobId> {
         self.command.job(self.index)
+    }
+
+    /// The datacenter whose managers it has given up.
+    pub(super) fn dissolved(&self, ledger: &GateLedger) -> Option<Name> {
+        let GateCommand::Amend(amendment) = self.command else { return None };
+        let Amendment::Steer(_, machine, Step::Dissolve) = **amendment else { return None };
+        let machine = ledger.directory.roster.machines.get(&machine)?;
+        (self.outcome == Applied::Amended(Ok(()))).then(|| machine.datacenter.clone())
     }
 }
 

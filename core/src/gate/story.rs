@@ -71,7 +71,8 @@ fn of_machine(roster: &Roster, amendment: &Amendment) {
         Amendment::Serve(..)
         | Amendment::Grant(..)
         | Amendment::Revoke(_)
-        | Amendment::Restrict(..) => return,
+        | Amendment::Restrict(..)
+        | Amendment::ReplaceAfter(_) => return,
     };
     let machine = roster.machines.get(&id).map(|machine| tracing::field::display(&machine.name));
     info!(machine, worker = %id, "a machine {what}");

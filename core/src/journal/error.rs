@@ -1,6 +1,7 @@
 //! Why durable bytes are refused, with the file and the offset for the operator.
 
 use super::identity::Identity;
+use crate::format::Format;
 use crate::wire::codec::CodecError;
 
 /// Damage, or a disk that is not this node's. Nothing was changed.
@@ -22,12 +23,10 @@ pub enum Fault {
     #[error("the header is damaged")]
     Header,
     /// The file was written by another format version.
-    #[error("format version {found} where {ours} is known")]
+    #[error("format {found}, where this build reads {} to {}", Format::OLDEST, Format::NEWEST)]
     Version {
         /// The file's version.
         found: u16,
-        /// The version known here.
-        ours: u16,
     },
     /// The file belongs to another cluster, node or disk.
     #[error("the file belongs to {found}, this is {expected}")]

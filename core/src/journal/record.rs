@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::consensus::{Chunk, Entry, GroupRecord, Membership, SnapshotMetadata};
+use crate::format::Format;
 use crate::gate::GateCommand;
 use crate::gate::GateLedger;
 use crate::ids::LogIndex;
@@ -132,6 +133,34 @@ pub enum LedgerSnapshot {
     Gate(Box<GateLedger>),
     /// A datacenter's.
     Manager(Box<ManagerLedger>),
+    /// The gates', who have agreed on a format after the oldest.
+    GateOf(Format, Box<GateLedger>),
+    /// A datacenter's, likewise.
+    ManagerOf(Format, Box<ManagerLedger>),
+}
+
+impl LedgerSnapshot {
+    /// What its group had agreed on.
+    pub const fn format(&self) -> Format {
+        match self {
+            Self::Gate(_) | Self::Manager(_) => Format::OLDEST,
+            Self::GateOf(format, _) | Self::ManagerOf(format, _) => *format,
+        }
+    }
+
+    /// The same ledger as a group writes it that has agreed on this format.
+    #[must_use]
+    pub fn of_format(self, format: Format) -> Self {
+        let is_named = format > Format::OLDEST;
+        match self {
+            Self::Gate(ledger) | Self::GateOf(_, ledger) if is_named => {
+                Self::GateOf(format, ledger)
+            }
+            Self::Gate(ledger) | Self::GateOf(_, ledger) => Self::Gate(ledger),
+            Self::Manager(of) | Self::ManagerOf(_, of) if is_named => Self::ManagerOf(format, of),
+            Self::Manager(ledger) | Self::ManagerOf(_, ledger) => Self::Manager(ledger),
+        }
+    }
 }
 
 /// What a disk gave back.

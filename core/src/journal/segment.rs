@@ -18,11 +18,12 @@ use super::error::Fault;
 pub use super::identity::Identity;
 use crate::crc::{crc32c, crc32c_append};
 use crate::fixed::{take, take_u16, take_u32, take_u64};
+use crate::format::Format;
 
 /// The first four bytes of a segment.
 pub const MAGIC: [u8; 4] = *b"HYSJ";
-/// The format version of segments and snapshots.
-pub const VERSION: u16 = 12;
+/// The version of a segment: it is begun before anybody knows of which format its entries will be.
+pub const VERSION: u16 = Format::OLDEST.get();
 /// Bytes of a segment's header.
 pub const HEADER_LEN: usize = 52;
 /// Bytes of a record before its payload.
@@ -122,8 +123,8 @@ pub fn first_lsn(bytes: &[u8]) -> Option<u64> {
 /// The header at the front of `bytes`.
 pub(super) fn parse_header(bytes: &[u8]) -> Result<Header, Fault> {
     let (version, header) = parse_header_fields(bytes).ok_or(Fault::Header)?;
-    if version != VERSION {
-        return Err(Fault::Version { found: version, ours: VERSION });
+    if !Format::new(version).is_known() {
+        return Err(Fault::Version { found: version });
     }
     Ok(header)
 }
@@ -238,7 +239,7 @@ mod tests {
         bytes[4] = 99;
         let crc = crc32c(&bytes[..HEADER_LEN - 4]).to_le_bytes();
         bytes[HEADER_LEN - 4..].copy_from_slice(&crc);
-        assert_eq!(parse_header(&bytes), Err(Fault::Version { found: 99, ours: VERSION }));
+        assert_eq!(parse_header(&bytes), Err(Fault::Version { found: 99 }));
     }
 
     #[test]

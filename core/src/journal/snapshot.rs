@@ -5,12 +5,14 @@
 //! | upto lsn u64 | length u64 | crc of the payload u32 | crc of all before u32 | payload
 //! ```
 //! All numbers little-endian, checksums CRC-32C. The file is written whole under another name and
-//! renamed when it is durable, so that it is never torn: any damage is refused.
+//! renamed when it is durable, so that it is never torn: any damage is refused. Its version is
+//! the format of the state, so a build that cannot read that refuses the whole disk.
 
 use super::error::{Fault, JournalError};
-use super::segment::{File, Identity, VERSION, take_identity};
+use super::segment::{File, Identity, take_identity};
 use crate::crc::crc32c;
 use crate::fixed::{take, take_u16, take_u32, take_u64};
+use crate::format::Format;
 
 /// The first four bytes of a snapshot.
 pub const MAGIC: [u8; 4] = *b"HYSS";
@@ -35,16 +37,22 @@ pub fn file_name(upto: u64) -> String {
 }
 
 /// Appends the snapshot file of `payload`, which covers the lsns up to `upto`, to `out`.
-pub fn write_snapshot(identity: &Identity, upto: u64, payload: &[u8], out: &mut Vec<u8>) {
-    out.extend(header(identity, upto, payload));
+pub fn write_snapshot(
+    identity: &Identity,
+    format: Format,
+    upto: u64,
+    payload: &[u8],
+    out: &mut Vec<u8>,
+) {
+    out.extend(header(identity, format, upto, payload));
     out.extend_from_slice(payload);
 }
 
 /// What stands before the payload in that file.
-pub fn header(identity: &Identity, upto: u64, payload: &[u8]) -> Vec<u8> {
+pub fn header(identity: &Identity, format: Format, upto: u64, payload: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(HEADER_LEN);
     out.extend(MAGIC);
-    out.extend(VERSION.to_le_bytes());
+    out.extend(format.get().to_le_bytes());
     out.extend([0, 0]);
     let Identity { cluster, node, disk } = *identity;
     for word in [cluster, node, disk, upto, payload.len() as u64] {
@@ -66,8 +74,8 @@ pub fn read_snapshot<'a>(
 ) -> Result<Snapshot<'a>, JournalError> {
     let parsed = parse_header(file.bytes).ok_or(Fault::Header);
     let header = parsed.map_err(|fault| fault.at(file.name, 0))?;
-    if header.version != VERSION {
-        return Err(Fault::Version { found: header.version, ours: VERSION }.at(file.name, 0));
+    if !Format::new(header.version).is_known() {
+        return Err(Fault::Version { found: header.version }.at(file.name, 0));
     }
     if header.identity != *identity {
         let fault = Fault::Identity { found: header.identity, expected: *identity };
@@ -110,7 +118,7 @@ mod tests {
 
     fn bytes() -> Vec<u8> {
         let mut bytes = vec![];
-        write_snapshot(&IDENTITY, 9, b"state", &mut bytes);
+        write_snapshot(&IDENTITY, Format::NEWEST, 9, b"state", &mut bytes);
         bytes
     }
 
@@ -122,7 +130,7 @@ mod tests {
     fn reads_back_what_was_written() {
         let bytes = bytes();
         assert_eq!(read(&bytes), Ok(Snapshot { upto: 9, file: "s", payload: b"state" }));
-        assert_eq!(bytes[..8], *b"HYSS\x0c\x00\x00\x00");
+        assert_eq!(bytes[..8], *b"HYSS\x0d\x00\x00\x00");
         assert_eq!(bytes[32..40], 9_u64.to_le_bytes());
         assert_eq!(bytes[HEADER_LEN..], *b"state");
     }

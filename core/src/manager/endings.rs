@@ -111,7 +111,7 @@ impl<'a> Open<'a> {
             ceiling,
             until,
             measured: at,
-            covered_ms: covered_ms(self.covers_from(), until),
+            covered_ms: covered_ms(self.covers_from(&end.progress, end.plan_time), until),
             outcome,
             progress: end.progress,
             totals: end.totals,
@@ -162,7 +162,7 @@ impl<'a> Open<'a> {
             measured: heard.max(until),
             progress,
             totals,
-            covered_ms: covered_ms(self.covers_from(), cut),
+            covered_ms: covered_ms(self.covers_from(&progress, None), cut),
             losses,
         }
     }
@@ -244,22 +244,28 @@ impl<'a> Open<'a> {
     /// permitted to the run before it, and lost with it. One that goes on where another stopped
     /// covers from there: what fell due meanwhile is in its totals, unless that one was still to
     /// come to its own first item.
-    fn covers_from(&self) -> PlanTime {
+    ///
+    /// A leader that came later has not seen it begin. But one that has issued arrivals and dropped
+    /// none was there for its first, and one that has `ended` was there by then.
+    fn covers_from(&self, progress: &Progress, ended: Option<PlanTime>) -> PlanTime {
         let joined = self.run.joined;
         if self.run.first == 0 && joined == PlanTime::ZERO {
             return joined;
         }
-        let seen_from = self.seen_from.unwrap_or(PlanTime::from_nanos(i64::MAX));
         let schedule = self.workflow.executor.schedule();
         let due = |item: u64| {
             schedule.as_ref().map_or(joined, |all| all.due(self.share.stripe.global(item)))
         };
         let punctual = joined.after(self.late_max);
         let is_next = due(self.run.first.saturating_sub(1)) <= punctual;
-        if self.run.is_handed && is_next && seen_from <= punctual {
+        let needed = due(self.run.first).max(joined);
+        let has_missed_none = schedule.is_some() && progress.started > 0 && progress.dropped == 0;
+        let signs = [self.seen_from, ended, has_missed_none.then_some(needed)];
+        let seen_from = signs.into_iter().flatten().min().unwrap_or(PlanTime::from_nanos(i64::MAX));
+        if self.run.is_handed && is_next && seen_from <= needed.after(self.late_max) {
             return joined;
         }
-        due(self.run.first).max(joined).max(seen_from)
+        needed.max(seen_from)
     }
 
     fn within_plan(&self, item: u64) -> u64 {
@@ -389,7 +395,14 @@ mod tests {
             assert_eq!(ended(&open), 40, "what it may have issued is not issued again");
             let again = Open { workflow: &repeated, ..open };
             assert_eq!(ended(&again), first, "but that of a `setup` is");
-            covered_ms(open.covers_from(), PlanTime::at(duration))
+            let unseen = Open { seen_from: None, ..open };
+            let from = |started, dropped| {
+                unseen.covers_from(&Progress { started, dropped, ..Progress::default() }, None)
+            };
+            let seen = open.covers_from(&Progress::default(), None);
+            assert_eq!(from(5, 0), seen, "a later leader knows by what it has issued");
+            assert!(from(5, 1).min(from(0, 0)) > PlanTime::at(duration), "or knows nothing");
+            covered_ms(seen, PlanTime::at(duration))
         };
         assert_eq!(covered(10), 3_000, "the item after the last one issued");
         assert_eq!(covered(30), 1_000, "those between were permitted to a run that was lost");

@@ -3,6 +3,7 @@
 use super::ledger::{Applied, ManagerLedger};
 use super::models::{Intent, ManagerCommand};
 use crate::consensus::GroupRecord;
+use crate::format::Format;
 use crate::ids::LogIndex;
 use crate::journal::{LedgerSnapshot, Record};
 use crate::replica::{Ledger, Replica};
@@ -25,14 +26,18 @@ impl Ledger for ManagerLedger {
         Some(Intent::of(command))
     }
 
+    fn format(_: &ManagerCommand) -> Format {
+        Format::OLDEST
+    }
+
     fn into_snapshot(self) -> LedgerSnapshot {
         LedgerSnapshot::Manager(Box::new(self))
     }
 
     fn from_snapshot(snapshot: LedgerSnapshot) -> Result<Self, &'static str> {
         match snapshot {
-            LedgerSnapshot::Manager(held) => Ok(*held),
-            LedgerSnapshot::Gate(_) => Err("gate"),
+            LedgerSnapshot::Manager(held) | LedgerSnapshot::ManagerOf(_, held) => Ok(*held),
+            LedgerSnapshot::Gate(_) | LedgerSnapshot::GateOf(..) => Err("gate"),
         }
     }
 

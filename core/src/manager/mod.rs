@@ -76,6 +76,7 @@ pub use workflow_lifecycle::may_move;
 use crate::config::{ManagerConfig, Topology};
 use crate::consensus::{Group, Input as GroupInput};
 use crate::files::Files;
+use crate::format::Format;
 use crate::ids::{Boot, LogIndex, NodeId, PartId, RunId, WorkflowIx};
 use crate::input::Input;
 use crate::invariant::Violation;
@@ -123,6 +124,11 @@ impl Manager {
     /// Whether this node leads, and an entry of its term is committed and applied.
     pub fn leads(&self) -> bool {
         self.log.leads()
+    }
+
+    /// The format on which the managers have agreed.
+    pub fn format(&self) -> Format {
+        self.log.formats().agreed
     }
 
     /// The datacenter's managers and workers as members, read-only.
@@ -176,6 +182,8 @@ impl Manager {
             self.members.handle(cx, membership::Input::Received { from, msg });
         } else if let Message::Files(msg) = msg {
             self.files.on_message(cx, from, msg);
+        } else if let Message::Formats(msg) = msg {
+            self.log.on_formats(cx, from, msg);
         } else if let Message::Managers(msg) = msg {
             self.log.tell(cx, GroupInput::Received { from, msg: Box::new(msg) });
         } else {
@@ -220,6 +228,7 @@ impl Manager {
                 }
                 Some(
                     Event::Applied { .. }
+                    | Event::Agreed
                     | Event::Followed { .. }
                     | Event::Installed { .. }
                     | Event::Readable { .. },
@@ -339,7 +348,7 @@ impl Role for Manager {
     }
 
     fn vitals(&self, now: Instant) -> Vitals {
-        let vitals = self.group().vitals(now);
+        let vitals = self.group().vitals(now, self.format());
         let trouble = self.departure.is_asked().then_some(Trouble::Draining).or(vitals.trouble);
         Vitals { trouble, work: self.ledger().parts().count(), ..vitals }
     }

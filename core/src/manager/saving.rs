@@ -31,10 +31,13 @@ pub(super) fn on_reported(
     let before = run.saved.as_ref();
     let age = reported.second.saturating_sub(before.map_or(run.joined.second(), |of| of.second));
     let affords = |bytes: usize| bytes.saturating_mul(runs) / BYTES_PER_SECOND <= age as usize;
-    if age < SAVE_EVERY || !affords(ENTRY_BYTES) || !affords(codec::length(reported)) {
+    let seen_from = leases.lease(id.shard).and_then(|lease| lease.heard.from);
+    // Leaders often leave right after workers, and the next cannot see when this run took over.
+    let is_news = run.is_handed && before.is_none() && seen_from.is_some();
+    let is_due = age >= SAVE_EVERY || is_news;
+    if !is_due || !affords(ENTRY_BYTES) || !affords(codec::length(reported)) {
         return;
     }
-    let seen_from = leases.lease(id.shard).and_then(|lease| lease.heard.from);
     let saved = Saved { second: reported.second, seen_from, report: Encoded::new(reported) };
     if log.propose(cx, ManagerCommand::Save { run: id, saved }) {
         cx.count(Stat::TotalsSaved);

@@ -26,6 +26,8 @@ pub enum Event<L: Ledger> {
         /// Its number, if this boot submitted it.
         seq: Option<u64>,
     },
+    /// The group has agreed on a newer format.
+    Agreed,
     /// Another member's ledger has replaced the one here.
     Installed {
         /// The one that was here.

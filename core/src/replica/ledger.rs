@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::consensus::{Command, GroupRecord};
+use crate::format::Format;
 use crate::ids::LogIndex;
 use crate::journal::{LedgerSnapshot, Record};
 
@@ -24,6 +25,9 @@ pub trait Ledger: Clone + Default + Serialize {
 
     /// The intent of a command; `None` if any number of them may be in flight.
     fn intent(command: &Self::Command) -> Option<Self::Intent>;
+
+    /// The oldest format that has a command.
+    fn format(command: &Self::Command) -> Format;
 
     /// As a snapshot holds it.
     fn into_snapshot(self) -> LedgerSnapshot;

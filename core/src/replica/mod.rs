@@ -15,8 +15,10 @@
 //! ([`Replica::may_speak`]), although work goes on: so a leader that is cut off falls silent before
 //! another speaks.
 //!
-//! Invariants: ledger-equal, recover-equal. Does not do: elections and replication (`consensus`),
-//! deciding anything.
+//! Nothing goes into the log or a snapshot that is newer than the agreed [`Format`].
+//!
+//! Invariants: ledger-equal, recover-equal, format-agreed. Does not do: elections and replication
+//! (`consensus`), deciding anything.
 
 mod event;
 mod ledger;
@@ -25,14 +27,15 @@ use std::collections::{BTreeSet, VecDeque};
 
 use crate::consensus::{self, ConsensusConfig, Group, Input};
 use crate::digest;
+use crate::format::Format;
 use crate::ids::{Boot, LogIndex, NodeId};
 use crate::invariant::{Inv, Violation};
-use crate::journal::{RecoverError, Recovered, Snapshot};
+use crate::journal::{LedgerSnapshot, RecoverError, Recovered, Snapshot};
 use crate::limits::{CHECKPOINT_BYTES, SETTLE_MAX};
 use crate::machine::{Cx, Machine as _, Wake};
 use crate::stat::Stat;
 use crate::time::Instant;
-use crate::wire::Message;
+use crate::wire::{FormatMessage, Formats, Message};
 
 pub use event::Event;
 pub use ledger::Ledger;
@@ -42,6 +45,8 @@ pub use ledger::Ledger;
 pub struct Replica<L: Ledger> {
     group: Group<L::Command>,
     ledger: L,
+    /// What the group had agreed on by `applied`.
+    format: Format,
     /// The newest entry that the ledger holds. The group may have committed more in the same step.
     applied: LogIndex,
     /// What the group told and is not handed on yet.
@@ -83,14 +88,16 @@ impl<L: Ledger> Replica<L> {
     ) -> Result<Self, RecoverError> {
         let foreign = |lsn, found| RecoverError::ForeignRecord { lsn, found, role: L::ROLE };
         let mut group = Group::new(node, config, boot);
-        let mut ledger = L::default();
+        let (mut ledger, mut format) = (L::default(), Format::OLDEST);
         if let Some((lsn, Snapshot { head, ledger: held })) = disk.snapshot {
+            format = held.format();
             ledger = L::from_snapshot(held).map_err(|found| foreign(lsn, found))?;
             group.replay_snapshot(head);
         }
         for (lsn, record) in &disk.records {
             let record = L::record(record).map_err(|found| foreign(*lsn, found))?;
             if let Some(installed) = group.replay(*lsn, record)? {
+                format = installed.format();
                 ledger = L::from_snapshot(*installed).map_err(|found| foreign(*lsn, found))?;
             }
         }
@@ -98,6 +105,7 @@ impl<L: Ledger> Replica<L> {
         Ok(Self {
             group,
             ledger,
+            format,
             applied: last,
             events: VecDeque::new(),
             in_flight: BTreeSet::new(),
@@ -126,7 +134,7 @@ impl<L: Ledger> Replica<L> {
     /// log: a group that hands leadership over takes nothing.
     pub fn propose(&mut self, cx: &mut Cx<'_>, command: L::Command) -> bool {
         let intent = L::intent(&command);
-        if intent.is_some_and(|intent| self.in_flight.contains(&intent)) {
+        if intent.is_some_and(|intent| self.in_flight.contains(&intent)) || !self.allows(&command) {
             return false;
         }
         let place = self.group.next_index();
@@ -138,15 +146,40 @@ impl<L: Ledger> Replica<L> {
         went_in
     }
 
-    /// A decision of any member; its number. `None` if there is no room for more.
+    /// A decision of any member; its number. `None` if there is no room for more, or the
+    /// agreed format does not have it.
     pub fn submit(&mut self, cx: &mut Cx<'_>, command: L::Command) -> Option<u64> {
-        if !self.group.has_room() {
+        if !self.group.has_room() || !self.allows(&command) {
             cx.count(Stat::CapRefused);
             return None;
         }
         let seq = self.group.next_seq();
         self.tell(cx, Input::Submit(command));
         Some(seq)
+    }
+
+    /// Whether every member can read a command.
+    pub fn allows(&self, command: &L::Command) -> bool {
+        L::format(command) <= self.format
+    }
+
+    /// A gate asks which formats this node has, or says on which its group is to agree.
+    pub fn on_formats(&mut self, cx: &mut Cx<'_>, from: NodeId, msg: FormatMessage) {
+        match msg {
+            FormatMessage::Ask { poll } => {
+                cx.out.send_volatile(from, FormatMessage::Tell { poll, formats: self.formats() });
+            }
+            FormatMessage::Raise(format) => self.raise(cx, format),
+            FormatMessage::Tell { .. } => cx.count(Stat::MessageForeign),
+        }
+    }
+
+    /// Proposes a format, if this node leads and that is news. Whether all can read it is known by
+    /// now.
+    pub fn raise(&mut self, cx: &mut Cx<'_>, format: Format) {
+        if self.leads() && format.is_known() && format > self.format {
+            self.tell(cx, Input::Raise(format));
+        }
     }
 
     /// Sends a message that promises what is committed.
@@ -183,24 +216,47 @@ impl<L: Ledger> Replica<L> {
                     }
                     Event::Applied { index, command, outcome, seq }
                 }
-                consensus::Event::Installed { index, ledger } => match L::from_snapshot(*ledger) {
-                    Ok(ledger) => {
-                        let before = Box::new(std::mem::replace(&mut self.ledger, ledger));
-                        self.applied = index;
-                        self.checkpoints.is_due = true;
-                        Event::Installed { before }
+                consensus::Event::Agreed { index, format } => {
+                    self.applied = index;
+                    if format <= self.format {
+                        continue;
                     }
-                    Err(found) => {
-                        let detail = format!("{index}: a ledger of a {found}");
-                        cx.out.halt(Violation::new(Inv::RecoverEqual, detail));
-                        return None;
+                    // An older build finds the snapshot first, and says why it cannot start.
+                    (self.format, self.checkpoints.is_due) = (format, true);
+                    if self.is_led {
+                        tracing::info!(%format, "the {}s have agreed on a newer format", L::ROLE);
                     }
-                },
+                    Event::Agreed
+                }
+                consensus::Event::Installed { index, ledger } => {
+                    self.install(cx, index, *ledger)?
+                }
                 consensus::Event::LedgerWanted => {
                     self.is_ledger_wanted = true;
                     continue;
                 }
             });
+        }
+    }
+
+    fn install(
+        &mut self,
+        cx: &mut Cx<'_>,
+        index: LogIndex,
+        held: LedgerSnapshot,
+    ) -> Option<Event<L>> {
+        let format = held.format();
+        match L::from_snapshot(held) {
+            Ok(ledger) => {
+                let before = Box::new(std::mem::replace(&mut self.ledger, ledger));
+                (self.applied, self.format, self.checkpoints.is_due) = (index, format, true);
+                Some(Event::Installed { before })
+            }
+            Err(found) => {
+                let detail = format!("{index}: a ledger of a {found}");
+                cx.out.halt(Violation::new(Inv::RecoverEqual, detail));
+                None
+            }
         }
     }
 
@@ -216,14 +272,18 @@ impl<L: Ledger> Replica<L> {
         if std::mem::take(&mut self.checkpoints.is_due) || is_long {
             (self.checkpoints.last, self.checkpoints.bytes) = (committed, bytes);
             cx.count(Stat::Checkpointed);
-            let ledger = self.ledger.clone().into_snapshot();
+            let ledger = self.snapshot();
             let (upto, head) = self.group.snapshot();
             cx.out.checkpoint(upto, Snapshot { head, ledger });
         }
         if std::mem::take(&mut self.is_ledger_wanted) {
-            let ledger = Box::new(self.ledger.clone().into_snapshot());
+            let ledger = Box::new(self.snapshot());
             self.tell(cx, Input::Ledger(ledger));
         }
+    }
+
+    fn snapshot(&self) -> LedgerSnapshot {
+        self.ledger.clone().into_snapshot().of_format(self.format)
     }
 
     /// Whether every event was handed on.
@@ -252,6 +312,11 @@ impl<L: Ledger> Replica<L> {
         &self.ledger
     }
 
+    /// What the group has agreed on, and what this build could.
+    pub fn formats(&self) -> Formats {
+        Formats { agreed: self.format, newest: Format::NEWEST }
+    }
+
     /// The newest entry that the ledger holds.
     pub fn applied(&self) -> LogIndex {
         self.applied
@@ -259,7 +324,7 @@ impl<L: Ledger> Replica<L> {
 
     /// The last applied entry and a digest of the ledger at it.
     pub fn digest(&self) -> (LogIndex, u64) {
-        (self.applied, digest::of(&self.ledger))
+        (self.applied, digest::of(&(&self.ledger, self.format)))
     }
 
     /// Whether this node was told that it leads, and not yet that it does no more.

@@ -232,8 +232,8 @@ mod tests {
     #[test]
     fn layout_is_stable() {
         let bytes = one(3, b"123456789");
-        assert_eq!(bytes[..14], *b"HYS1\x01\x00\x01\x00\x03\x00\x09\x00\x00\x00");
-        let checked = crc32c(b"\x01\x00\x01\x00\x03\x00\x09\x00\x00\x00123456789");
+        assert_eq!(bytes[..14], *b"HYS1\x01\x00\x02\x00\x03\x00\x09\x00\x00\x00");
+        let checked = crc32c(b"\x01\x00\x02\x00\x03\x00\x09\x00\x00\x00123456789");
         assert_eq!(bytes[14..18], checked.to_le_bytes());
         assert_eq!(bytes[18..], *b"123456789");
     }

@@ -23,14 +23,17 @@
 //! | Schedule, Scale | gate -> manager | a committed gate entry | PartReport |
 //! | Files | gate -> manager -> worker | nothing | see `files` |
 //! | Defer | gate -> manager | nothing | - |
+//! | Formats | gate <-> gate, manager | nothing | see `gate/clients/upgrade` |
 
 mod capacity;
 mod file;
+mod format;
 mod pressure;
 mod run;
 
 pub use capacity::{Capacity, Release, WorkerRoom};
 pub use file::FileMessage;
+pub use format::{FormatMessage, Formats};
 pub use pressure::{Defer, Pressure, PressureLevel};
 pub use run::{
     Confirm, Final, Heartbeat, Parked, Prepare, Report, RunBeat, RunEnd, RunState, Verdict,
@@ -122,6 +125,8 @@ messages! {
     Files(FileMessage),
     /// Report a part later.
     Defer(Defer),
+    /// About formats of entries and snapshots.
+    Formats(FormatMessage),
 }
 
 /// What a role takes, as an enum of its own: a new kind is no business of the other roles.
@@ -159,6 +164,7 @@ receivers! {
         SessionAck(SessionAck),
         Swim(SwimMessage),
         Files(FileMessage),
+        Formats(FormatMessage),
     }
     /// What a leading manager takes.
     ToManager {

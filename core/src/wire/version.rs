@@ -8,14 +8,14 @@
 //! do not stand for a message are damage. What both sides may rely on are the [`Features`] that
 //! both have.
 //!
-//! Entries of a group's log are no business of this module: they have the journal's format,
-//! and members whose formats differ refuse each other when they greet.
+//! Entries of a group's log are no business of this module: they have the format on which
+//! the group has agreed ([`crate::format`]).
 
 use super::codec::{self, CodecError};
 use super::{Message, v1_0};
 
 /// Version of what frames carry: equal majors understand each other.
-pub const VERSION: Version = Version { major: 1, minor: 1 };
+pub const VERSION: Version = Version { major: 1, minor: 2 };
 
 /// A protocol version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,17 +39,20 @@ pub enum Feature {
     Base,
     /// Totals say for how long the load generator was at its limit.
     Saturation,
+    /// Gates and managers say which formats they read, and agree on one.
+    Formats,
 }
 
 impl Feature {
     /// All of them.
-    pub const ALL: [Feature; 2] = [Feature::Base, Feature::Saturation];
+    pub const ALL: [Feature; 3] = [Feature::Base, Feature::Saturation, Feature::Formats];
 
     /// The minor that brought it.
     pub const fn since(self) -> u16 {
         match self {
             Self::Base => 0,
             Self::Saturation => 1,
+            Self::Formats => 2,
         }
     }
 
@@ -58,6 +61,7 @@ impl Feature {
         match self {
             Self::Base => "base",
             Self::Saturation => "saturation",
+            Self::Formats => "formats",
         }
     }
 }
@@ -145,8 +149,12 @@ pub fn hear(payload: &[u8], minor: u16, mine: u16) -> Result<Heard, CodecError> 
 }
 
 /// How many kinds of messages a minor has.
-const fn kinds(minor: u16) -> u32 {
-    if minor == 0 { v1_0::Message::KINDS } else { Message::KINDS }
+pub const fn kinds(minor: u16) -> u32 {
+    match minor {
+        0 => v1_0::Message::KINDS,
+        1 => 26,
+        _ => Message::KINDS,
+    }
 }
 
 #[cfg(test)]
@@ -203,7 +211,7 @@ mod tests {
         assert_eq!(newer.shared(older), older);
         let beyond = Features(u64::MAX);
         assert_eq!(newer.shared(beyond), newer);
-        assert_eq!(newer.to_string(), "base,saturation");
+        assert_eq!(newer.to_string(), "base,saturation,formats");
         assert_eq!(VERSION.to_string(), format!("1.{MINE}"));
     }
 }

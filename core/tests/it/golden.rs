@@ -14,6 +14,7 @@ use hyperscale_core::consensus::{
 use hyperscale_core::directory::{
     Address, Amendment, Machine, Name, Policy, Scope, Service, Step, Tier, Token,
 };
+use hyperscale_core::format::Format;
 use hyperscale_core::gate::GateCommand;
 use hyperscale_core::ids::{
     BootId, DiskId, Fence, FileHash, GroupId, JobId, LogIndex, NodeId, PartId, PartIx, RunId,
@@ -39,6 +40,7 @@ use hyperscale_core::wire::{
     PressureLevel, Probe, Release, Report, RunBeat, RunEnd, RunState, Scale, Schedule, Scheduled,
     SessionAck, SessionBeat, Verdict, VerdictKind, Withdraw, WorkerRoom, codec,
 };
+use hyperscale_core::wire::{FormatMessage, Formats};
 use proptest::prelude::*;
 
 const PLAN: &str = r#"{"name":"golden","base_url":"http://127.0.0.1:8080/shop","seed":42,
@@ -253,7 +255,7 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("probe", Probe { number: 77 }.into()),
     ]
     .into_iter()
-    .chain([grouped(), replicated(), files()].concat())
+    .chain([grouped(), replicated(), files(), formats()].concat())
     .collect()
 }
 
@@ -292,6 +294,15 @@ fn files() -> Vec<(&'static str, Message)> {
         ("file-doubt", FileMessage::Doubt(file).into()),
         ("file-keep", FileMessage::Keep(StoredFile { hash: file, bytes: 900 }).into()),
         ("file-kept", FileMessage::Kept(file).into()),
+    ]
+}
+
+fn formats() -> Vec<(&'static str, Message)> {
+    let formats = Formats { agreed: Format::new(12), newest: Format::new(13) };
+    vec![
+        ("format-ask", FormatMessage::Ask { poll: 300 }.into()),
+        ("format-tell", FormatMessage::Tell { poll: 300, formats }.into()),
+        ("format-raise", FormatMessage::Raise(formats.newest).into()),
     ]
 }
 
@@ -425,6 +436,7 @@ fn sampled(message: &Message) {
         | Message::Scale(_)
         | Message::Defer(_)
         | Message::Probe(_)
+        | Message::Formats(_)
         | Message::Files(_) => {}
     }
 }
@@ -517,7 +529,7 @@ fn a_stored_plan_has_its_golden_bytes() {
     let golden = fs::read_to_string(&path).unwrap();
     if bless() && lines != golden {
         let is_newer = lines.lines().next() != golden.lines().next();
-        assert!(is_newer, "other bytes need another `VERSION` in `journal/segment.rs`");
+        assert!(is_newer, "other bytes end every upgrade from before: see `src/format.rs`");
         fs::write(&path, &lines).unwrap();
     }
     assert_eq!(lines, fs::read_to_string(&path).unwrap());
@@ -582,7 +594,7 @@ fn records_have_their_golden_bytes() {
         };
         let payload = codec::encode(&state, FRAME_MAX).unwrap();
         let mut whole = Vec::new();
-        snapshot::write_snapshot(&identity, 2, &payload, &mut whole);
+        snapshot::write_snapshot(&identity, Format::OLDEST, 2, &payload, &mut whole);
         corpus("journal_decode", "snapshot", &[&[0xff], &whole[..]].concat());
         corpus("journal_decode", "torn", &[&[0x0f], &segment[..segment.len() - 3]].concat());
     }
@@ -605,6 +617,7 @@ fn amendments_have_their_golden_bytes() {
         Amendment::Revoke(name),
         Amendment::Restrict(tenant, policy),
         Amendment::Steer(LogIndex::new(8), node, Step::Retire(Tier::Managers)),
+        Amendment::ReplaceAfter(Duration::from_secs(600)),
     ];
     let mut lines = String::new();
     for amendment in amendments {

@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use hyperscale_core::api::CheckIn;
 use hyperscale_core::directory::{Name, Roster};
+use hyperscale_core::format::Format;
 use hyperscale_core::ids::NodeId;
 use reqwest::StatusCode;
 use tokio::time::Instant;
@@ -211,7 +212,7 @@ impl<'a> Liaison<'a> {
         let [gate, manager, worker] = [RoleName::Gate, RoleName::Manager, RoleName::Worker]
             .map(|role| self.agent.monitor.vitals(role));
         let (version, build) = (state.roster.version, Name::truncated(env!("CARGO_PKG_VERSION")));
-        let nodes = CheckIn { version, build, gate, manager, worker };
+        let nodes = CheckIn { version, build, reads: Format::NEWEST, gate, manager, worker };
         Said { address: state.address.clone(), leaves: false, nodes }
     }
 }

@@ -1,6 +1,7 @@
-//! What operators ask about the cluster itself: machines, tokens, policies, a backup.
+//! What operators ask about the cluster itself: machines, tokens, policies, formats, a backup.
 
 use std::convert::Infallible;
+use std::time::Duration;
 
 use axum::Json;
 use axum::body::Body;
@@ -15,7 +16,7 @@ use serde::Deserialize;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::machines::checked_name;
+use super::machines::{check_replace_after, checked_name};
 use super::{Answer, Api, Problem, view};
 use crate::trust::Secret;
 use crate::{backup, clock};
@@ -105,15 +106,58 @@ pub(super) async fn restrict(
     amend(&api, Amendment::Restrict(tenant, policy)).await
 }
 
+pub(super) async fn settings(api: Api) -> Answer<Json<view::Settings>> {
+    let replace_after_seconds = served(&api).await?.replace_after.as_secs();
+    Ok(Json(view::Settings { replace_after_seconds }))
+}
+
+pub(super) async fn set(api: Api, body: Body) -> Answer<StatusCode> {
+    let view::Settings { replace_after_seconds: seconds } = api.json(body).await?;
+    let silence = Duration::from_secs(seconds);
+    check_replace_after(silence).map_err(Problem::bad_request)?;
+    served(&api).await?;
+    amend(&api, Amendment::ReplaceAfter(silence)).await
+}
+
+async fn served(api: &Api) -> Answer<Directory> {
+    let directory = directory(api).await?;
+    if directory.roster.machines.is_empty() {
+        let detail = "this cluster is run from files, and replaces no member by itself";
+        return Err(Problem::conflict("no-machines", "It has no such settings", detail).into());
+    }
+    Ok(directory)
+}
+
+pub(super) async fn upgrade(api: Api) -> Answer<Json<view::Upgrade>> {
+    poll(&api, Admin::Formats).await.map(Json)
+}
+
+pub(super) async fn finalize(api: Api) -> Answer<Json<view::Upgrade>> {
+    let upgrade = poll(&api, Admin::Finalize).await?;
+    if upgrade.agreed < upgrade.newest {
+        let detail = upgrade.obstacles();
+        return Err(Problem::conflict("not-upgraded", "Nothing was finalized", detail).into());
+    }
+    Ok(Json(upgrade))
+}
+
+async fn poll(api: &Api, asked: Admin) -> Answer<view::Upgrade> {
+    let roster = directory(api).await?.roster;
+    match api.ask_admin(asked).await? {
+        AdminReply::Formats(agreed, readers) => Ok(view::Upgrade::of(agreed, &readers, &roster)),
+        _ => Err(Problem::unexpected().into()),
+    }
+}
+
 pub(super) async fn backup(api: Api) -> Answer<Response> {
     let place = api.intake.uploads.take(&api.caller.name, 1).ok_or_else(Problem::too_busy)?;
-    let AdminReply::Backup(ledger, archives) = api.ask_admin(Admin::Backup).await? else {
+    let AdminReply::Backup(ledger, format, archives) = api.ask_admin(Admin::Backup).await? else {
         return Err(Problem::unexpected().into());
     };
     let ((sender, pieces), shelf) = (mpsc::channel(1), api.gate.files().clone());
     tokio::task::spawn_blocking(move || {
         let _held = place;
-        let mut all = backup::pieces(ledger, archives, shelf).map(Ok::<_, Infallible>);
+        let mut all = backup::pieces((ledger, format), archives, shelf).map(Ok::<_, Infallible>);
         all.try_for_each(|piece| sender.blocking_send(piece))
     });
     let kind = [(header::CONTENT_TYPE, "application/octet-stream")];

@@ -8,7 +8,7 @@ use axum::extract::{Path, Query};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Html;
 use axum::response::{IntoResponse, Response};
-use hyperscale_core::api::{Command, Reply};
+use hyperscale_core::api::{Admin, Command, Reply};
 use hyperscale_core::ids::JobId;
 use hyperscale_core::limits;
 use hyperscale_core::plan::Draws;
@@ -16,6 +16,7 @@ use serde::Deserialize;
 
 use super::archive::Told;
 use super::{Answer, Api, Problem, view};
+use crate::clock;
 use crate::summary::Summary;
 
 pub(super) async fn submit(api: Api, headers: HeaderMap, body: Body) -> Answer<Response> {
@@ -38,11 +39,23 @@ pub(super) async fn submit(api: Api, headers: HeaderMap, body: Body) -> Answer<R
 }
 
 pub(super) async fn list(api: Api) -> Answer<Json<view::Jobs>> {
-    let Reply::Jobs(jobs) = api.ask(Command::List).await? else {
+    Ok(Json(view::Jobs { jobs: lines(&api, Command::List).await? }))
+}
+
+/// The list as far as this gate has it, which takes no quorum.
+pub(super) async fn stale(api: Api) -> Answer<Json<view::StaleJobs>> {
+    // Before the list: what was committed by then is in it.
+    let as_of = api.known.borrow().as_of;
+    let jobs = lines(&api, Command::Admin(Admin::Jobs)).await?;
+    let age = as_of.map(|as_of| clock::now().since(as_of));
+    Ok(Json(view::StaleJobs { jobs, age_ms: age.and_then(|age| age.as_millis().try_into().ok()) }))
+}
+
+async fn lines(api: &Api, command: Command) -> Answer<Vec<view::JobLine>> {
+    let Reply::Jobs(jobs) = api.ask(command).await? else {
         return Err(Box::new(Problem::unexpected()));
     };
-    let seen = jobs.iter().filter(|job| api.caller.sees(&job.tenant));
-    Ok(Json(view::Jobs { jobs: seen.map(view::JobLine::from).collect() }))
+    Ok(jobs.iter().filter(|job| api.caller.sees(&job.tenant)).map(view::JobLine::from).collect())
 }
 
 pub(super) async fn status(api: Api, Path(id): Path<String>) -> Answer<Json<view::Job>> {

@@ -24,6 +24,8 @@ use crate::trust::{Authority, Credentials, RoleName, Subject, TrustError};
 /// For so many days a machine's certificates are valid.
 pub(crate) const VALID_DAYS: u32 = 90;
 const CHECK_IN_EVERY: Duration = Duration::from_millis(100);
+/// Below that a restart would be a loss.
+const REPLACE_AFTER_MIN: Duration = Duration::from_secs(10);
 const CHANGE_EVERY: Duration = Duration::from_secs(2);
 
 /// A machine that wants in.
@@ -160,6 +162,16 @@ pub fn check(address: &Address) -> Result<(), String> {
     }
     let has_room = (1..=u16::MAX - 3).contains(port);
     has_room.then_some(()).ok_or(format!("{port} is not the first of four ports"))
+}
+
+/// Whether machines may be replaced after so long a silence.
+///
+/// # Errors
+/// Why not.
+pub fn check_replace_after(silence: Duration) -> Result<(), String> {
+    let why =
+        || format!("--replace-after is {silence:?}, and has to be {REPLACE_AFTER_MIN:?} or more");
+    (silence >= REPLACE_AFTER_MIN).then_some(()).ok_or_else(why)
 }
 
 /// A name of a machine, a datacenter, a token or a tenant.

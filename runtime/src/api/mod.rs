@@ -170,6 +170,7 @@ fn routes() -> Vec<Route> {
         route(M::GET, "/v1/jobs/{id}/updates", viewer, updates::follow),
         route(M::PUT, "/v1/files/{sha256}", operator, files::put),
         route(M::GET, "/v1/cluster", Need::Glance, cluster),
+        route(M::GET, "/v1/stale/jobs", Need::Glance, jobs::stale),
         route(M::POST, "/v1/drain", admin, drain),
         route(M::GET, "/v1/machines", Need::Glance, admin::machines),
         route(M::POST, "/v1/machines", Need::Token(Scope::JoinWorker), machines::join),
@@ -181,6 +182,10 @@ fn routes() -> Vec<Route> {
         route(M::DELETE, "/v1/tokens/{name}", admin, admin::revoke),
         route(M::GET, "/v1/policy", viewer, admin::policies),
         route(M::PUT, "/v1/policy", admin, admin::restrict),
+        route(M::GET, "/v1/settings", viewer, admin::settings),
+        route(M::PUT, "/v1/settings", admin, admin::set),
+        route(M::GET, "/v1/upgrade", admin, admin::upgrade),
+        route(M::POST, "/v1/upgrade/finalize", admin, admin::finalize),
         route(M::GET, "/v1/backup", admin, admin::backup),
         route(M::GET, "/metrics", Need::Glance, async |api: Api| {
             probes::metrics(&api.site.monitor)

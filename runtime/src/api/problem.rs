@@ -244,8 +244,8 @@ impl From<Refusal> for Problem {
             Refusal::Full => Self::full(),
             Refusal::PlanInvalid(detail) => Self::plan_invalid(detail),
             Refusal::NotReady => {
-                let detail =
-                    "it is starting, or reaches no majority of the gates; nothing was done";
+                let detail = "it is starting, or reaches no majority of the gates; nothing was \
+                    done. `hyperscale machines` and `status --stale` need none";
                 Self::unavailable("not-ready", "The gate is not ready", detail)
             }
             Refusal::Draining => {

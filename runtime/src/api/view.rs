@@ -7,6 +7,7 @@ mod flow;
 mod machines;
 mod step;
 mod times;
+mod upgrade;
 
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ pub use flow::{Flow, FlowClass};
 pub use machines::{Machine, MachineNode, Machines, Wanted};
 pub use step::Step;
 pub use times::Times;
+pub use upgrade::{Reader, Settings, Upgrade};
 
 /// The answer to a submission.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -64,6 +66,16 @@ pub struct Scaled {
 pub struct Jobs {
     /// One line each.
     pub jobs: Vec<JobLine>,
+}
+
+/// The same as far as one gate has them, with a majority or without.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct StaleJobs {
+    /// One line each.
+    pub jobs: Vec<JobLine>,
+    /// Everything is in it that was committed so long ago; absent if the gate cannot tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub age_ms: Option<u64>,
 }
 
 /// One line about a job.

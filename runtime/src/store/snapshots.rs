@@ -67,7 +67,8 @@ impl Snapshots {
         // A buffer that grew would stay with the allocator.
         let (upto, mut payload) = (checkpoint.upto.get(), Vec::with_capacity(limits::SNAPSHOT_MAX));
         codec::encode_into(&checkpoint.snapshot, &mut payload, limits::SNAPSHOT_MAX)?;
-        let header = snapshot::header(&self.identity, upto, &payload);
+        let format = checkpoint.snapshot.ledger.format();
+        let header = snapshot::header(&self.identity, format, upto, &payload);
         write_whole(&self.dir, &snapshot::file_name(upto), &[&header, &payload])?;
         self.prune(checkpoint.sequence)
     }

@@ -3,6 +3,7 @@
 //! The protocol's version is in the frame's header and nowhere else. A later minor adds fields of a
 //! greeting at its end, where an older one does not look.
 
+use hyperscale_core::format::Format;
 use hyperscale_core::ids::{BootId, ClusterId, DiskId, NodeId};
 use hyperscale_core::wire::codec::{self, CodecError};
 use hyperscale_core::wire::version::{Features, Version};
@@ -32,8 +33,10 @@ pub struct Hello {
     pub environment: String,
     /// What it can do.
     pub features: Features,
-    /// The format of its log entries and snapshots; 0 of a build that does not say.
-    pub format: u16,
+    /// The format on which its group has agreed; 0 of a build that does not say.
+    pub format: Format,
+    /// The newest that it reads; 0 of a build that reads only that one.
+    pub newest: Format,
 }
 
 /// What goes over the wire first.
@@ -91,13 +94,15 @@ pub enum GreetingError {
         /// Our datacenter.
         ours: String,
     },
-    /// The peer has entries, snapshots and plans in another format.
-    #[error("it has format {theirs}, this node has {ours}: give both the same build")]
+    /// One side cannot read the entries, snapshots or plans of the other.
+    #[error("format {needed} is agreed, and {node} reads none after {newest}: upgrade it")]
     Format {
-        /// Its format.
-        theirs: u16,
-        /// Our format.
-        ours: u16,
+        /// What both have to read.
+        needed: Format,
+        /// Who cannot.
+        node: NodeId,
+        /// The newest that it can.
+        newest: Format,
     },
     /// The peer says that it is this node.
     #[error("{node} is this node: two nodes have one number, or a node is its own peer")]
@@ -156,7 +161,7 @@ impl GreetingError {
 impl Greeting {
     /// Reads one. Fields that an older build lacks are zero.
     pub(super) fn decode(payload: &[u8]) -> Result<Self, CodecError> {
-        codec::decode_prefix(&[payload, &[0]].concat())
+        codec::decode_prefix(&[payload, &[0, 0]].concat())
     }
 }
 
@@ -197,8 +202,11 @@ impl Hello {
         // Bytes of another format may decode, as something else. Entries are never translated,
         // plans and totals only for another minor.
         let is_untranslated = peer.role == self.role || peer.features == self.features;
-        if is_untranslated && peer.format != self.format {
-            return Err(GreetingError::Format { theirs: peer.format, ours: self.format });
+        let needed = self.format.max(peer.format);
+        let newest = |of: &Hello| (of.node, of.newest.max(of.format));
+        let behind = [self, peer].map(newest).into_iter().find(|(_, newest)| *newest < needed);
+        if let Some((node, newest)) = behind.filter(|_| is_untranslated) {
+            return Err(GreetingError::Format { needed, node, newest });
         }
         if peer.node == self.node {
             return Err(GreetingError::Itself { node: peer.node });
@@ -218,7 +226,8 @@ mod tests {
 
     fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
         Hello {
-            format: 1,
+            format: Format::new(1),
+            newest: Format::new(0),
             cluster: ClusterId::new(cluster),
             role,
             node: NodeId::new(node),
@@ -253,12 +262,21 @@ mod tests {
         assert_eq!(refused(prod, None), expected);
         let gate = hello(1, RoleName::Gate, 20);
         assert_eq!(refused(gate, Some(21)), "node n20 answers where node n21 is configured");
-        let newer = |role| Hello { format: 2, ..hello(1, role, 11) };
+        let newer = |role| Hello { format: Format::new(2), ..hello(1, role, 11) };
         let older = hello(1, RoleName::Manager, 10);
         assert_eq!(
             older.accept(&newer(RoleName::Manager), None),
-            Err(GreetingError::Format { theirs: 2, ours: 1 })
+            Err(GreetingError::Format {
+                needed: Format::new(2),
+                node: older.node,
+                newest: older.format
+            })
         );
+        assert!(newer(RoleName::Manager).accept(&older, None).is_err());
+        let upgraded = Hello { newest: Format::new(2), ..hello(1, RoleName::Manager, 12) };
+        assert_eq!(older.accept(&upgraded, None), Ok(()), "until the upgrade is finalized");
+        assert_eq!(upgraded.accept(&older, None), Ok(()));
+        assert_eq!(upgraded.accept(&newer(RoleName::Manager), None), Ok(()), "it catches up");
         assert!(older.accept(&newer(RoleName::Worker), None).is_err());
         let translated = Hello { features: Features::of_minor(0), ..newer(RoleName::Worker) };
         assert_eq!(older.accept(&translated, None), Ok(()));

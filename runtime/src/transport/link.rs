@@ -24,6 +24,7 @@ use super::peers::{Direction, Peers, Wire};
 use super::refusals::Cause;
 use super::speech::may_say;
 use crate::door::{self, Stream};
+use crate::driver::Pulse;
 use crate::trust::{Identity, RoleName, Subject};
 
 /// How long what was sent may go without acknowledgement.
@@ -35,6 +36,8 @@ const GREETING_BYTES_MAX: usize = 16 << 10;
 /// A frame that is begun has so long, and a second more for so many bytes that come of it.
 const FRAME_WITHIN: Duration = Duration::from_secs(10);
 const FRAME_BYTES_PER_SECOND: usize = 256 << 10;
+/// What a record of TLS holds.
+const BATCH_BYTES: usize = 16 << 10;
 const CLASS_GREETING: u8 = 0;
 const CLASS_MESSAGE: u8 = 1;
 /// The number of a worker, then a message of another worker for it.
@@ -47,6 +50,8 @@ pub struct Endpoint {
     pub hello: Hello,
     /// What proves that; without it everything is plain text.
     pub identity: Option<Identity>,
+    /// Says on which format its group has agreed by now.
+    pub pulse: Option<Pulse>,
     /// Where it finds its peers.
     pub peers: Peers,
     /// Its queue.
@@ -105,13 +110,16 @@ impl Link {
         let (stream, proved) = secured(stream, me.identity.as_ref(), dialled.is_some()).await?;
         let (half, mut write) = tokio::io::split(stream);
         let mut read = Reader { half, frames: FrameReader::new(), pending: 0 };
-        say(&mut write, &Greeting::Hello(me.hello.clone())).await.map_err(GreetingError::Broken)?;
+        let group = me.pulse.as_ref().and_then(|pulse| pulse.reading().vitals.group);
+        let format = group.map_or(me.hello.format, |group| group.format);
+        let hello = Hello { format, ..me.hello.clone() };
+        say(&mut write, &Greeting::Hello(hello.clone())).await.map_err(GreetingError::Broken)?;
         let judged = read.greeting().await.and_then(|(peer, minor)| {
             let claimed = peer.subject();
             if let Some(proved) = proved.filter(|proved| *proved != claimed) {
                 return Err(GreetingError::Forged { claimed, proved });
             }
-            me.hello.accept(&peer, dialled)?;
+            hello.accept(&peer, dialled)?;
             me.peers.objection(peer.node).map_or(Ok((peer, minor)), Err)
         });
         match judged {
@@ -322,8 +330,18 @@ fn takes(inbox: &mpsc::Sender<Input>, msg: &Message) -> bool {
 }
 
 async fn transmit(mut write: WriteHalf<Stream>, outbox: &Outbox) -> Ended {
-    while let Some(frame) = outbox.pop().await {
-        if let Err(why) = send(&mut write, &frame).await {
+    let mut batch = Vec::new();
+    while let Some(first) = outbox.pop().await {
+        // What waits anyway shares a system call and a record of TLS.
+        batch.clear();
+        if first.len() < BATCH_BYTES {
+            batch.extend_from_slice(&first);
+            while let Some(next) = outbox.pop_within(BATCH_BYTES - batch.len()) {
+                batch.extend_from_slice(&next);
+            }
+        }
+        let bytes = if batch.is_empty() { &first[..] } else { &batch[..] };
+        if let Err(why) = send(&mut write, bytes).await {
             return Ended::Broken(why);
         }
     }

@@ -73,6 +73,14 @@ impl Outbox {
         }
     }
 
+    /// The same without waiting, if it has at most so many bytes.
+    pub(super) fn pop_within(&self, bytes: usize) -> Option<Bytes> {
+        let mut frames = self.lock();
+        let first = |class: Class| Some((class, frames.queues[class.index()].front()?.len()));
+        let (class, length) = Class::ALL.into_iter().find_map(first)?;
+        if length <= bytes { frames.take(class) } else { None }
+    }
+
     /// Ends the queue: what waits is not sent.
     pub(super) fn close(&self) {
         self.lock().closed = true;

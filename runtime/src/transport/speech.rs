@@ -2,7 +2,7 @@
 //! worker that speaks like one must not get as far as them.
 
 use hyperscale_core::membership::MemberRole;
-use hyperscale_core::wire::Message;
+use hyperscale_core::wire::{FormatMessage, Message};
 
 use crate::trust::{RoleName, Subject};
 
@@ -20,6 +20,7 @@ pub(super) fn may_say(from: Subject, to: RoleName, msg: &Message) -> bool {
         | Message::NotOwner(_)
         | Message::Probe(_)
         | Message::Defer(_)
+        | Message::Formats(FormatMessage::Ask { .. } | FormatMessage::Raise(_))
         | Message::Gates(_)
         | Message::SessionBeat(_)
         | Message::SessionAck(_) => RoleName::Gate,
@@ -31,6 +32,7 @@ pub(super) fn may_say(from: Subject, to: RoleName, msg: &Message) -> bool {
         | Message::Confirm(_)
         | Message::Pressure(_) => RoleName::Manager,
         Message::Heartbeat(_) | Message::Report(_) | Message::Final(_) => RoleName::Worker,
+        Message::Formats(FormatMessage::Tell { .. }) => return from.role != RoleName::Worker,
         // A file counts once its hash is right, whoever sent it.
         Message::Files(_) => return true,
         Message::Swim(swim) => {

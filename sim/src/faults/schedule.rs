@@ -264,6 +264,30 @@ fn upgrades(ground: Ground, list: &mut Faults) {
         list.push((at, Fault::Crash { host, between, down: Some(down), class }));
         at += step;
     }
+    if order.chance(350_000) {
+        rollout(ground, order.within(1_000 * MS, 6_000 * MS), list);
+    }
+}
+
+/// Gates and managers come back as this minor in a drawn order, while an impatient operator tries
+/// to finalize that, and to use what it brings.
+fn rollout(ground: Ground, from: u64, list: &mut Faults) {
+    let mut cursor = ground.streams.cursor(Stream::Crash, 1 << 38 | 1 << 20);
+    let gates: Vec<_> = ground.layout.gates().collect();
+    let span = cursor.within(500 * MS, 5_000 * MS);
+    for host in ground.layout.voters() {
+        let (at, down) = (cursor.within(from + 1, from + span), cursor.within(20 * MS, 600 * MS));
+        list.push((
+            at,
+            Fault::Crash { host, between: false, down: Some(down), class: Class::Skew },
+        ));
+    }
+    for at in (from..from + span + 4_000 * MS).step_by(300 * MS as usize) {
+        list.push((
+            at,
+            Fault::Operate { host: cursor.pick(&gates), finalizes: cursor.chance(600_000) },
+        ));
+    }
 }
 
 /// The machines of some workers come to their limits, and get away from them.

@@ -164,7 +164,13 @@ impl Disk {
     pub fn checkpoint(&mut self, upto: Lsn, state: &Snapshot) -> Result<(), String> {
         let payload = codec::encode(state, limits::SNAPSHOT_MAX).map_err(|e| e.to_string())?;
         let mut bytes = Vec::new();
-        snapshot::write_snapshot(&self.identity, upto.get(), &payload, &mut bytes);
+        snapshot::write_snapshot(
+            &self.identity,
+            state.ledger.format(),
+            upto.get(),
+            &payload,
+            &mut bytes,
+        );
         self.waiting = Some((upto.get(), bytes));
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Nodes of different minors: what a message becomes on its way from one to another.
 //!
-//! A process of a life runs as the previous minor, as this one, or as the next. The machine is the
+//! A process of a life runs as an earlier minor, as this one, or as the next. The machine is the
 //! present one in all of them; the border of the process is the frozen codec of its minor: an older
 //! process says only what that minor can say, and hears only what it could read. A newer one says,
 //! beside what everybody knows, kinds that nobody but its like has heard of.
@@ -10,8 +10,8 @@ use hyperscale_core::ids::JobId;
 use hyperscale_core::input::Input;
 use hyperscale_core::invariant::{Inv, Violation};
 use hyperscale_core::limits::FRAME_MAX;
-use hyperscale_core::wire::version::{Heard, VERSION, hear, say};
-use hyperscale_core::wire::{Message, v1_0};
+use hyperscale_core::wire::version::{Feature, Heard, VERSION, hear, kinds, say};
+use hyperscale_core::wire::{Message, codec, v1_0};
 
 use super::{Cargo, Flight};
 use crate::case::Case;
@@ -43,9 +43,15 @@ pub(crate) fn minor_of_life(case: &Case, (host, life): (HostIx, u32), is_calm: b
     let draws = (0..life).map(|_| cursor.draw().below(20));
     match draws.last() {
         Some(0..8) => 0,
-        Some(8..15) | None => VERSION.minor,
+        Some(8..10) => 1,
+        Some(10..15) | None => VERSION.minor,
         Some(_) => NEXT,
     }
+}
+
+/// Whether the builds of a minor read the newest format of entries and snapshots.
+pub(crate) fn reads_newest(minor: u16) -> bool {
+    minor >= Feature::Formats.since()
 }
 
 /// Whether every process is of this minor at the end.
@@ -94,6 +100,9 @@ impl Pair {
         }
         let said = say(&msg, mine.min(theirs), FRAME_MAX)
             .map_err(|error| Violation::new(Inv::CompatibleOnly, format!("{error}: {msg:?}")))?;
+        if codec::variant(&said.payload).is_some_and(|kind| kind >= kinds(mine)) {
+            return Ok(None);
+        }
         if said.minor < VERSION.minor {
             stage.tally.older_frames += 1;
             thinned(&msg).into_iter().for_each(|job| truth.on_thinned(job));

@@ -5,7 +5,6 @@
 
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::membership::Standing;
-use hyperscale_core::wire::version::VERSION;
 
 use super::{Judgement, Oracle, View, broken};
 use crate::ids::HostIx;
@@ -66,8 +65,8 @@ fn disagreement_in(view: &View<'_>, group: Group) -> Option<String> {
 /// words.
 pub(super) fn astray(view: &View<'_>) -> Option<String> {
     let hosts = view.case.layout.hosts();
-    // A process of an older minor does not speak SWIM: only its leader is sure to hear of it.
-    let speaks = |host: &HostIx| view.hosts[*host].status().minor >= VERSION.minor;
+    // A process of the first minor does not speak SWIM: only its leader is sure to hear of it.
+    let speaks = |host: &HostIx| view.hosts[*host].status().minor > 0;
     hosts.clone().filter(speaks).find_map(|host| {
         let members = view.members(host)?;
         hosts.clone().filter(|peer| *peer != host).find_map(|peer| {

@@ -7,8 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hyperscale_core::consensus::{Entry, Origin};
+use hyperscale_core::consensus::{Entry, Origin, Payload};
 use hyperscale_core::digest;
+use hyperscale_core::format::Format;
 use hyperscale_core::gate::GateLedger;
 use hyperscale_core::ids::LogIndex;
 use hyperscale_core::invariant::Inv;
@@ -33,6 +34,8 @@ pub(super) struct LedgerEqual {
 #[derive(Clone, Debug)]
 struct Fold {
     ledger: Ledger,
+    /// The newest that an entry names.
+    format: Format,
     /// The same with repeated submissions applied again, once there is one.
     repeated: Option<Ledger>,
     seen: BTreeSet<Origin>,
@@ -73,7 +76,7 @@ impl LedgerEqual {
         let Some(node) = view.node(host) else { return Ok(()) };
         let (index, digest) = node.ledger_digest();
         if index == fold.index {
-            fold.digests.entry(index).or_insert_with(|| fold.ledger.digest());
+            fold.digests.entry(index).or_insert_with(|| fold.ledger.digest(fold.format));
         }
         // Nothing is known of a ledger that is behind, unless another was compared there.
         let known = *fold.digests.entry(index).or_insert(digest);
@@ -81,7 +84,8 @@ impl LedgerEqual {
         if known == digest {
             return Ok(());
         }
-        let repeated = fold.repeated.as_ref().filter(|_| index == fold.index).map(Ledger::digest);
+        let repeated = fold.repeated.as_ref().filter(|_| index == fold.index);
+        let repeated = repeated.map(|ledger| ledger.digest(fold.format));
         let what = format!("{group:?}: the ledger of {host} at {index:?} is not that of the log");
         match repeated == Some(digest) {
             true => broken(Inv::ForwardOnce, format!("{what}, with a submission applied twice")),
@@ -94,6 +98,7 @@ impl Fold {
     fn new(group: Group) -> Self {
         Self {
             ledger: Ledger::of(group),
+            format: Format::OLDEST,
             repeated: None,
             seen: BTreeSet::new(),
             index: LogIndex::new(0),
@@ -104,6 +109,11 @@ impl Fold {
     /// Applies a chosen entry.
     fn take(&mut self, index: LogIndex, record: &Record) {
         self.index = index;
+        if let Record::Gate(Entry { payload: Payload::Format(format), .. })
+        | Record::Manager(Entry { payload: Payload::Format(format), .. }) = record
+        {
+            self.format = self.format.max(*format);
+        }
         let is_new = origin_of(record).is_none_or(|origin| self.seen.insert(origin));
         if !is_new {
             self.repeated.get_or_insert_with(|| self.ledger.clone());
@@ -141,10 +151,10 @@ impl Ledger {
         }
     }
 
-    fn digest(&self) -> u64 {
+    fn digest(&self, format: Format) -> u64 {
         match self {
-            Self::Gates(ledger) => digest::of(&**ledger),
-            Self::Managers(ledger) => digest::of(&**ledger),
+            Self::Gates(ledger) => digest::of(&(ledger, format)),
+            Self::Managers(ledger) => digest::of(&(ledger, format)),
         }
     }
 }

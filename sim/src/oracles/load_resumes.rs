@@ -228,6 +228,7 @@ fn is_quiet(view: &View<'_>, host: HostIx) -> bool {
         | Fault::Quit { .. }
         | Fault::Leave { .. }
         | Fault::Slow { .. }
+        | Fault::Operate { .. }
         | Fault::Accost { .. } => true,
         // What is damaged is noticed when somebody wants it.
         Fault::Spoil { .. } => {

@@ -22,6 +22,7 @@ mod fence_monotonic;
 mod files_held;
 mod first_confirm_alone;
 mod flow_followed;
+mod format_agreed;
 mod forward_once;
 mod halts;
 mod handed_on;

@@ -171,6 +171,7 @@ fn all() -> Vec<Seat> {
         Seat::of::<super::leader_yields::LeaderYields>(),
         Seat::of::<super::stop_obeyed::StopObeyed>(),
         Seat::of::<super::totals_saved::TotalsSaved>(),
+        Seat::of::<super::format_agreed::FormatAgreed>(),
         Seat::of::<super::keys_age::KeysAge>(),
         Seat::of::<super::model_agrees::ModelAgrees>(),
     ]

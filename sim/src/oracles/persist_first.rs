@@ -194,6 +194,7 @@ impl PersistFirst {
             | Message::SessionBeat(_)
             | Message::Swim(_)
             | Message::Files(_)
+            | Message::Formats(_)
             | Message::Heartbeat(_)
             | Message::Report(_)
             | Message::Final(_) => Ok(()),

@@ -188,6 +188,7 @@ fn is_led(view: &View<'_>, run: &RunTruth) -> bool {
         | Fault::Strain { .. }
         | Fault::Slow { .. }
         | Fault::Spoil { .. }
+        | Fault::Operate { .. }
         | Fault::Accost { .. } => false,
     };
     let (from, until) = (run.prepared, run.license_end());

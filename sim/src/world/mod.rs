@@ -423,7 +423,7 @@ impl World {
                 self.stage.tally.strains += u64::from(self.hosts[host].is_awake());
                 self.offer(host, Input::Sampled(sample), Some(digest::of(&sample)));
             }
-            Fault::Accost { host, .. } | Fault::Slow { host, .. } => {
+            Fault::Accost { host, .. } | Fault::Slow { host, .. } | Fault::Operate { host, .. } => {
                 let said = self.clients.disturb(&mut self.stage, &self.hosts, &fault);
                 said.into_iter().for_each(|input| self.offer(host, input, None));
             }

@@ -67,7 +67,7 @@ pub struct CaseResult {
 impl CaseResult {
     /// Read off a world as it stands.
     pub fn of(world: &World) -> Self {
-        let Stage { case, queue, trace, tally, edges } = &world.stage;
+        let Stage { case, queue, trace, tally, edges, .. } = &world.stage;
         let mut judged = world.panel.judged();
         judged.push((Inv::RecoverEqual, tally.recovery_checks));
         judged.push((Inv::LogMatching, world.true_log.compared));

@@ -25,6 +25,8 @@ pub struct Stage {
     pub tally: Tally,
     /// Moves that were made.
     pub edges: Edges,
+    /// An operator has begun to finalize an upgrade: no voter comes back as an older minor.
+    pub is_finalizing: bool,
 }
 
 impl Stage {
@@ -35,6 +37,7 @@ impl Stage {
             trace: Trace::new(case.layout, traced),
             tally: Tally::of(&case),
             edges: Edges::default(),
+            is_finalizing: false,
             case,
         }
     }

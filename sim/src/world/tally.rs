@@ -58,6 +58,8 @@ pub struct Tally {
     pub slowness: u64,
     /// Processes that came back as another minor.
     pub minors: u64,
+    /// Datacenters that followed the gates to a newer format.
+    pub finalized: u64,
     /// Messages in the form of an older minor.
     pub older_frames: u64,
     /// Chances of a newer minor to say something new.
@@ -115,7 +117,10 @@ impl Tally {
                 }
                 matches!(entry.payload, Payload::Membership(_))
             }
-            Record::Manager(entry) => matches!(entry.payload, Payload::Membership(_)),
+            Record::Manager(entry) => {
+                self.finalized += u64::from(matches!(entry.payload, Payload::Format(_)));
+                matches!(entry.payload, Payload::Membership(_))
+            }
             _ => false,
         };
         self.changes += u64::from(is_change);

@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
 use hyperscale_core::consensus::{self, Body, Member};
+use hyperscale_core::format::Format;
 use hyperscale_core::ids::{
     BootId, ClusterId, DiskId, Fence, GroupId, JobId, LogIndex, NodeId, PartId, PartIx, Term,
 };
-use hyperscale_core::journal::segment;
 use hyperscale_core::membership::{self, Kind, MemberRole, Standing, Update};
 use hyperscale_core::wire::frame::{FRAME_MAX, encode_frame};
 use hyperscale_core::wire::version::{Features, VERSION};
@@ -219,7 +219,8 @@ fn hello(Subject { cluster, role, node }: Subject) -> Vec<u8> {
         build: String::new(),
         environment: "default".to_owned(),
         features: Features::of_minor(VERSION.minor),
-        format: segment::VERSION,
+        format: Format::NEWEST,
+        newest: Format::NEWEST,
     };
     frame(0, &Greeting::Hello(hello))
 }

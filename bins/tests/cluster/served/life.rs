@@ -73,7 +73,6 @@ fn a_datacenter_whose_only_machine_is_wiped_declares_its_load_lost_and_goes_on()
         (list.contains("m1-2") && !list.contains("m1 ")).then_some(())
     });
     fleet.settled(0, 2);
-    fleet.tried(0, &format!("cancel {job}"));
     let result = until("the job has ended", LIMIT, || {
         let told = fleet.tried(0, &format!("result {job} --json")).stdout;
         serde_json::from_slice::<serde_json::Value>(&told)
@@ -100,8 +99,9 @@ fn machines_restart_in_turn_and_no_request_is_lost() {
     }
     let result = fleet.judged(0, &job, "rolled", 14);
     assert_eq!(
-        (&result["status"], &result["cluster"]["losses"]),
-        (&"completed".into(), &serde_json::json!([]))
+        (&result["status"], &result["cluster"]["losses"], &result["degraded"]),
+        (&"completed".into(), &serde_json::json!([]), &false.into()),
+        "{result}"
     );
 }
 

@@ -4,3 +4,4 @@ mod access;
 mod crowds;
 mod hostile;
 mod life;
+mod upgrade;

@@ -3,7 +3,8 @@
 //! `admission` says whether the gate takes a call. A read is answered once everything committed
 //! before it is applied here, a write from its committed entry, a watch at the owner. Without a
 //! quorum `calls` refuses in time. `registry` and `cancellation` know what is in flight, so that
-//! calls for the same thing wait for the same entry. `questions` answers from what is known.
+//! calls for the same thing wait for the same entry. `questions` answers from what is known,
+//! `upgrade` from what it asks other nodes.
 //!
 //! Invariants: job-once, control-never-shed. Does not do: decide whose turn it is (`queue`).
 
@@ -14,6 +15,7 @@ mod calls;
 mod cancellation;
 mod questions;
 mod registry;
+mod upgrade;
 
 pub(super) use calls::Call;
 pub(super) use cancellation::{Scope, What};
@@ -29,18 +31,20 @@ use crate::api::{Admin, AdminReply, Command, Refusal, Reply};
 use crate::config::GateConfig;
 use crate::consensus::Input;
 use crate::flow::{Class, Level};
-use crate::ids::{CallId, GroupId};
+use crate::ids::{CallId, GroupId, NodeId};
 use crate::input::Sample;
 use crate::invariant::Violation;
 use crate::machine::{Cx, Wake};
 use crate::replica::Replica;
 use crate::stat::Stat;
 use crate::time::Instant;
+use crate::wire::FormatMessage;
 use admission::{Admission, Submission};
 use ageing::Ageing;
 use calls::Calls;
 use cancellation::Cancellation;
 use registry::count;
+use upgrade::Upgrade;
 
 /// Open calls, and what they wait for.
 #[derive(Debug)]
@@ -50,6 +54,7 @@ pub(super) struct Clients {
     calls: Calls,
     pub(super) cancellation: Cancellation,
     autopilot: Autopilot,
+    pub(super) upgrade: Upgrade,
 }
 
 impl Clients {
@@ -60,6 +65,7 @@ impl Clients {
             calls: Calls::default(),
             autopilot: Autopilot::default(),
             cancellation: Cancellation::default(),
+            upgrade: Upgrade::new(config),
         }
     }
 
@@ -94,7 +100,9 @@ impl Clients {
         let is_led = is_known && group.leader().is_some();
         let is_at_once = match &call.command {
             Command::Cluster => true,
-            Command::Admin(asked) => matches!(asked, Admin::CheckIn(..) | Admin::Survey),
+            Command::Admin(asked) => {
+                matches!(asked, Admin::CheckIn(..) | Admin::Survey | Admin::Jobs)
+            }
             Command::Submit { key, .. } => is_led && ledger.key(key).is_none(),
             Command::Cancel(job) => {
                 let live = ledger.job(*job).filter(|job| !job.status.is_terminal());
@@ -178,7 +186,8 @@ impl Clients {
                 refusal.map(Reply::Refused)
             }
             Command::Admin(asked) => {
-                admin::serve(cx, replica, &mut self.autopilot, (&mut self.calls, call), asked)
+                let machines = (&mut self.autopilot, &mut self.upgrade);
+                admin::serve(cx, replica, machines, (&mut self.calls, call), asked)
             }
             Command::List => Some(questions::list(committed.ledger)),
             Command::Status(job) => Some(questions::status(cx.now(), committed, jobs, job)),
@@ -200,6 +209,40 @@ impl Clients {
             Some(reply) => cx.out.reply(call, reply),
             None => self.calls.on_write(cx.now(), call, class),
         }
+    }
+
+    /// Another gate or a manager says something about formats.
+    pub(super) fn on_formats(
+        &mut self,
+        cx: &mut Cx<'_>,
+        replica: &mut Replica<GateLedger>,
+        from: NodeId,
+        msg: FormatMessage,
+    ) {
+        let is_member = replica.group().membership().members().any(|member| member.node == from);
+        match msg {
+            FormatMessage::Tell { poll, formats } => {
+                if self.upgrade.on_told(from, poll, formats) {
+                    self.on_beat(cx, replica);
+                }
+            }
+            FormatMessage::Raise(_) if !is_member => cx.count(Stat::MessageForeign),
+            FormatMessage::Ask { .. } | FormatMessage::Raise(_) => {
+                replica.on_formats(cx, from, msg)
+            }
+        }
+    }
+
+    /// The gates have agreed on a newer format.
+    pub(super) fn on_agreed(&mut self, cx: &mut Cx<'_>, replica: &mut Replica<GateLedger>) {
+        self.upgrade.on_agreed();
+        self.on_beat(cx, replica);
+    }
+
+    /// It is time to repeat what other nodes may not have heard.
+    pub(super) fn on_beat(&mut self, cx: &mut Cx<'_>, replica: &mut Replica<GateLedger>) {
+        let answers = self.upgrade.advance(cx, replica);
+        self.answer(cx, answers);
     }
 
     /// An entry is applied: whoever waits for it is answered.
@@ -274,6 +317,7 @@ impl Clients {
         for (call, refusal) in self.calls.on_wake(cx.now()) {
             self.admission.registry.give_up(call);
             self.cancellation.give_up(call);
+            self.upgrade.give_up(call);
             cx.count(Stat::QuorumMissed);
             cx.out.refuse(call, refusal);
         }

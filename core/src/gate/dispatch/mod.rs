@@ -28,6 +28,7 @@ mod wanted;
 
 use super::health::Health;
 use super::ledger::{Applied, GateLedger};
+use super::models::{Duty, Part, PartEnd};
 use super::reports::{Heard, NewestReports};
 use super::state::{Committed, Entry};
 use crate::config::GateConfig;
@@ -265,6 +266,29 @@ impl Dispatch {
     pub(super) fn on_led(&mut self, now: Instant, committed: Committed<'_>, datacenter: &str) {
         self.fulfilment.duties.on_led(now, committed, datacenter);
         self.claims.on_led(now, datacenter);
+    }
+
+    /// The managers of a datacenter are given up: what they had begun will never be reported.
+    pub(super) fn on_dissolved(
+        &mut self,
+        cx: &mut Cx<'_>,
+        replica: &mut Replica<GateLedger>,
+        health: &mut Health,
+        datacenter: &str,
+    ) {
+        let (committed, mut wanted) = (Committed::of(replica), Events::none());
+        for (id, job) in committed.ledger.live() {
+            let is_lost = |of: &Part| of.datacenter == datacenter && of.begun.is_some();
+            for (part, _) in job.numbered().filter(|(_, part)| is_lost(part)) {
+                let id = PartId { job: id, part };
+                let duty = self.fulfilment.duties.part(id).and_then(|part| part.open());
+                if let Some(Duty::Begin(_) | Duty::Cancel(_)) = duty {
+                    let end = wanted::want_end(committed, id, PartEnd::TimedOut, None);
+                    end.into_iter().for_each(|want| wanted.push(want));
+                }
+            }
+        }
+        self.fulfilment.fulfil(cx, replica, health, wanted);
     }
 
     /// Does everything that is due.

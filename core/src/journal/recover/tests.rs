@@ -16,7 +16,7 @@ fn segment(sequence: u64, lsns: core::ops::Range<u64>) -> Vec<u8> {
 
 fn snapshot(upto: u64) -> Vec<u8> {
     let mut bytes = vec![];
-    write_snapshot(&IDENTITY, upto, &[upto as u8], &mut bytes);
+    write_snapshot(&IDENTITY, crate::format::Format::OLDEST, upto, &[upto as u8], &mut bytes);
     bytes
 }
 
@@ -100,7 +100,7 @@ fn passing_over_is_told() {
 fn a_snapshot_of_another_disk_is_never_passed_over() {
     let found = Identity { disk: 9, ..IDENTITY };
     let mut stranger = vec![];
-    write_snapshot(&found, 4, &[], &mut stranger);
+    write_snapshot(&found, crate::format::Format::OLDEST, 4, &[], &mut stranger);
     let fault = Fault::Identity { found, expected: IDENTITY };
     assert_eq!(read(&[snapshot(2), stranger], &[segment(1, 1..7)]), Err(fault.at("s1", 0)));
 }

@@ -18,6 +18,7 @@ mod scaling;
 mod timeouts;
 mod together;
 mod turns;
+mod upgrade;
 mod watch;
 mod windows;
 mod world;

@@ -195,7 +195,7 @@ fn a_salvaged_disk_has_every_job_and_the_next_cluster_runs_none_of_them() {
     let newest = world.submit("2", &plan("p"));
     let boot = Boot { id: BootId::new(9), entropy: 9, disk: DiskId::new(1) };
     let salvaged = Backup::salvaged(GATE, boot, world.disk()).unwrap();
-    let Reply::Admin(AdminReply::Backup(bytes, _)) = world.ask(Command::Admin(Admin::Backup))
+    let Reply::Admin(AdminReply::Backup(bytes, ..)) = world.ask(Command::Admin(Admin::Backup))
     else {
         panic!()
     };

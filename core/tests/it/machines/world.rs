@@ -247,6 +247,7 @@ impl World {
         CheckIn {
             version: host.roster.version,
             build: Name::default(),
+            reads: hyperscale_core::format::Format::NEWEST,
             gate: of(Tier::Gates),
             manager: of(Tier::Managers),
             worker: works.then(Vitals::default),

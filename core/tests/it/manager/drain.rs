@@ -84,10 +84,27 @@ fn a_slow_hand_over_is_not_covered() {
     peer.list(next, RunState::Running).plan_time = Some(plan_at(2500));
     rig.beat(&mut peer);
     rig.live(secs(58), std::slice::from_mut(&mut peer));
-    let end = peer.end(next, RunEnd::Completed, plan_at(60_000), 5799);
+    let mut end = peer.end(next, RunEnd::Completed, plan_at(60_000), 5760);
+    // What was due before 2.4 s came too late.
+    end.progress.dropped = 39;
     rig.hear(peer.node, end);
     let Some(PartPhase::Ended(result)) = rig.last_phase() else { panic!("not ended") };
     assert_eq!(result.workflows[0].covered_ms, 60_000 - 490);
+}
+
+/// As by a leader that came after the hand-over.
+#[test]
+fn a_run_that_is_seen_late_and_has_dropped_nothing_is_covered() {
+    let (mut rig, leaver, mut peer, run) = draining(arrivals(100, secs(60), 10), issued(200));
+    let end = leaver.end(run, RunEnd::Stopped, plan_at(2010), 201);
+    rig.hear(leaver.node, end);
+    let next = take_over(&mut rig, &mut peer, 201);
+    peer.list(next, RunState::Running).plan_time = Some(plan_at(3500));
+    rig.live(secs(58), std::slice::from_mut(&mut peer));
+    let end = peer.end(next, RunEnd::Completed, plan_at(60_000), 5799);
+    rig.hear(peer.node, end);
+    let Some(PartPhase::Ended(result)) = rig.last_phase() else { panic!("not ended") };
+    assert_eq!(result.workflows[0].covered_ms, 60_000);
 }
 
 #[test]

@@ -439,6 +439,7 @@ fn told(event: &Event<Command>) -> String {
         | Event::StoodDown
         | Event::Followed { .. }
         | Event::Readable { .. }
+        | Event::Agreed { .. }
         | Event::LedgerWanted => format!("{event:?}"),
     }
 }
@@ -464,6 +465,7 @@ fn payload(payload: &Payload<Command>) -> String {
     let disks = |list: &[Member]| list.iter().map(|m| format!("{}", m.disk)).collect::<Vec<_>>();
     match payload {
         Payload::Opened => "opened".into(),
+        Payload::Format(format) => format!("format {format}"),
         Payload::Command(command) => format!("#{}", number(command)),
         Payload::Membership(members) => {
             format!("voters {:?} learners {:?}", disks(&members.voters), disks(&members.learners))

@@ -144,7 +144,7 @@ impl Host {
         let mut ledger = ManagerLedger::default();
         let of = |held| match held {
             LedgerSnapshot::Manager(held) => *held,
-            LedgerSnapshot::Gate(_) => panic!("a gate's ledger"),
+            other => panic!("{other:?}"),
         };
         if let Some((_, snapshot)) = &self.disk.snapshot {
             group.replay_snapshot(snapshot.head.clone());
@@ -270,7 +270,10 @@ impl Life {
             Event::StoodDown => {
                 assert!(self.leads.take().is_some(), "stood down without having led");
             }
-            Event::Followed { .. } | Event::Readable { .. } | Event::LedgerWanted => {}
+            Event::Followed { .. }
+            | Event::Readable { .. }
+            | Event::Agreed { .. }
+            | Event::LedgerWanted => {}
         }
     }
 }

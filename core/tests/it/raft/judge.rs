@@ -75,7 +75,10 @@ impl Judge {
                     assert!(life.applied_or_committed() >= asked.unwrap(), "a stale read");
                     self.readable += 1;
                 }
-                Event::StoodDown | Event::Followed { .. } | Event::LedgerWanted => {}
+                Event::StoodDown
+                | Event::Followed { .. }
+                | Event::Agreed { .. }
+                | Event::LedgerWanted => {}
             }
         }
         let committed = life.group.committed();

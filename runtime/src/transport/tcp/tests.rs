@@ -1,3 +1,4 @@
+use hyperscale_core::format::Format;
 use hyperscale_core::ids::{BootId, ClusterId, DiskId};
 use hyperscale_core::input::Input;
 use hyperscale_core::wire::frame::{FrameReader, encode_frame_of};
@@ -14,7 +15,8 @@ use crate::trust::RoleName;
 
 fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
     Hello {
-        format: 1,
+        format: Format::OLDEST,
+        newest: Format::NEWEST,
         cluster: ClusterId::new(cluster),
         role,
         node: NodeId::new(node),
@@ -40,7 +42,13 @@ fn end(node: u64) -> End {
 
 impl End {
     fn is(&self, hello: Hello) -> Endpoint {
-        Endpoint { hello, identity: None, peers: self.peers.clone(), inbox: self.inbox.clone() }
+        Endpoint {
+            hello,
+            identity: None,
+            pulse: None,
+            peers: self.peers.clone(),
+            inbox: self.inbox.clone(),
+        }
     }
 }
 

@@ -1,3 +1,4 @@
+use hyperscale_core::format::Format;
 use hyperscale_core::ids::{BootId, DiskId};
 use hyperscale_core::membership::{Standing, Update};
 use hyperscale_core::wire::version::Features;
@@ -10,7 +11,8 @@ const WAIT: Duration = Duration::from_secs(20);
 
 fn hello(cluster: u64, role: RoleName, node: u64) -> Hello {
     Hello {
-        format: 1,
+        format: Format::OLDEST,
+        newest: Format::NEWEST,
         cluster: ClusterId::new(cluster),
         role,
         node: NodeId::new(node),

@@ -1,7 +1,7 @@
 //! Committed submissions per second, on real files with their syncs and real connections on
 //! 127.0.0.1: `cargo bench -p hyperscale-runtime --bench submissions -- [seconds] [folder]`.
 //!
-//! Starts 1 gate, then 3, then 3 with mutual TLS, and has 1, 8, 32 and 64 clients submit plans with
+//! Starts 1 gate, then 3, and has 1, 8, 32 and 64 clients submit plans with
 //! fresh keys, each client one at a time and to its own gate. Gates hold 64 live jobs at most, so
 //! the jobs must end: a stand-in for the only datacenter refuses every offer, and a job that nobody
 //! takes is aborted and ended. A submission hence stands for four committed entries (`Create`,
@@ -12,6 +12,10 @@
 //! clients, it shows one sync commit for several of them. Compare it between lines of as many gates
 //! only: gates share a file system here, and some (ext4) make a lone writer of syncs wait for
 //! company that three gates are to each other. Nothing is asserted.
+//!
+//! Then comes what mutual TLS costs (`tls`); with 0 seconds that alone.
+
+mod tls;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -96,7 +100,12 @@ fn datacenter(ids: &[NodeId], seats: &[Seat]) {
 /// Gates that run, and what must live as long as they.
 struct Gates {
     calls: Vec<Gate>,
-    _nodes: Vec<(Running, Wiring)>,
+    nodes: Vec<(Running, Wiring)>,
+}
+
+fn identity(authority: &Authority, owner: Subject) -> Identity {
+    let issued = authority.issue(owner, &[], Authority::days(1)).expect("issued");
+    Identity::new(owner, &issued).expect("its own")
 }
 
 async fn start(count: u64, authority: Option<&Authority>, dir: &Path) -> Gates {
@@ -115,9 +124,8 @@ async fn start(count: u64, authority: Option<&Authority>, dir: &Path) -> Gates {
             let how = if *node == ids[0] { Founding::Init } else { Founding::Join };
             found(&dir, owner, how).expect("a fresh folder");
         }
-        let issued = authority.map(|of| of.issue(owner, &[], Authority::days(1)).expect("issued"));
-        let identity = issued.map(|of| Identity::new(owner, &of).expect("its own"));
-        let options = Options { identity, ..Options::default() };
+        let options =
+            Options { identity: authority.map(|of| identity(of, owner)), ..Options::default() };
         let (running, gate) = start_gate(seat, CLUSTER, config, &dir, &options).expect("a gate");
         let wiring = Wiring::open(running.endpoint.clone(), "127.0.0.1:0".parse().ok(), &[]).await;
         nodes.push((running, wiring.expect("a port")));
@@ -132,7 +140,7 @@ async fn start(count: u64, authority: Option<&Authority>, dir: &Path) -> Gates {
     for (me, (_, wiring)) in ids.iter().zip(&mut nodes) {
         wiring.dial(all.iter().filter(|to| to.node != *me).cloned().collect());
     }
-    Gates { calls, _nodes: nodes }
+    Gates { calls, nodes }
 }
 
 /// Waits until every gate commits, with all of them as voters.
@@ -191,8 +199,9 @@ async fn client(gate: Gate, name: String, until: Instant) -> Seen {
     seen
 }
 
-async fn run(gates: &Gates, clients: usize, span: Duration, syncs: f64) {
-    let (begin, name) = (Instant::now(), gates.calls.len());
+/// What so many clients see in a span of time; `name` makes their keys fresh.
+async fn submit(gates: &Gates, clients: usize, span: Duration, name: usize) -> Seen {
+    let begin = Instant::now();
     let tasks: Vec<_> = (0..clients)
         .map(|n| {
             let gate = gates.calls[n % gates.calls.len()].clone();
@@ -207,6 +216,12 @@ async fn run(gates: &Gates, clients: usize, span: Duration, syncs: f64) {
             *all.others.entry(what).or_default() += count;
         }
     }
+    all
+}
+
+async fn run(gates: &Gates, clients: usize, span: Duration, syncs: f64) {
+    let begin = Instant::now();
+    let mut all = submit(gates, clients, span, 0).await;
     let rate = all.took.len() as f64 / begin.elapsed().as_secs_f64();
     all.took.sort_unstable();
     let rank = |percent: usize| {
@@ -257,14 +272,10 @@ fn main() {
         "{:>5} {:>7} {:>13} {:>8} {:>8} {:>13}",
         "gates", "clients", "submissions/s", "p50 ms", "p99 ms", "per one sync"
     );
-    let authority = Authority::generate().expect("an authority");
-    for (count, authority) in [(1, None), (3, None), (3, Some(&authority))] {
-        if authority.is_some() {
-            println!("with mutual TLS:");
-        }
+    for count in [1, 3].into_iter().filter(|_| seconds > 0) {
         let runtime = tokio::runtime::Runtime::new().expect("a runtime");
         runtime.block_on(async {
-            let gates = start(count, authority, folder.path()).await;
+            let gates = start(count, None, folder.path()).await;
             if !is_ready(&gates).await {
                 return;
             }
@@ -273,4 +284,5 @@ fn main() {
             }
         });
     }
+    tls::compare(folder.path());
 }
