@@ -15,6 +15,7 @@ use crate::time::Instant;
 /// before the next.
 #[derive(Debug)]
 pub struct Node<R> {
+    id: NodeId,
     role: R,
     out: Effects,
     streams: Streams,
@@ -35,6 +36,7 @@ impl<R: Role> Node<R> {
     ) -> Result<Self, RecoverError> {
         let last = disk.last;
         Ok(Self {
+            id: node,
             role: R::recover(config, boot, disk)?,
             out: Effects::new(last),
             streams: Streams::new(boot.entropy, node.get(), boot.id.get()),
@@ -72,6 +74,11 @@ impl<R: Role> Node<R> {
     /// The role, read-only.
     pub fn role(&self) -> &R {
         &self.role
+    }
+
+    /// Its number.
+    pub fn id(&self) -> NodeId {
+        self.id
     }
 
     /// The counters of this boot.

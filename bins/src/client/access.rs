@@ -3,11 +3,12 @@
 
 use std::env;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::net::{Ipv4Addr, TcpStream};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use hyperscale_core::plan::split_port;
-use hyperscale_runtime::agent::Folder;
+use hyperscale_runtime::agent::{Folder, State};
 use hyperscale_runtime::trust::{Anchor, Secret};
 
 use crate::args::Remote;
@@ -44,8 +45,7 @@ impl Access {
         if gates.is_empty() && !older.is_empty() {
             gates = older.split(',').map(str::to_owned).collect();
         }
-        let mut folders = state_dir().into_iter().chain([SERVICE_STATE.into()]);
-        match folders.find_map(|folder| Folder::running(&folder)) {
+        match own_machine(gates.is_empty()) {
             Some(own) if gates.is_empty() => {
                 (gates, token) = (own.gates(), token.or(Some(own.secret)))
             }
@@ -75,6 +75,20 @@ impl Access {
             home("XDG_CACHE_HOME", ".cache").map(|of| of.join(format!("gates-{:x}", key.finish())));
         Ok(Self { gates, token, anchor, patience: remote.timeout.map(Duration::from_secs), memory })
     }
+}
+
+/// The `serve` of this host. One that does not run is about to, or knows the other gates; it counts
+/// if `or_stopped`, unless another gate listens here.
+fn own_machine(or_stopped: bool) -> Option<State> {
+    let folders = || state_dir().into_iter().chain([SERVICE_STATE.into()]);
+    let found = || folders().filter_map(|folder| Folder::look(&folder));
+    let running = || found().find_map(|(state, runs)| runs.then_some(state));
+    running().or_else(|| {
+        let (stopped, _) = found().next().filter(|_| or_stopped)?;
+        // Who listens may be this very machine, which has started since.
+        let is_taken = TcpStream::connect((Ipv4Addr::LOCALHOST, PORT)).is_ok();
+        if is_taken { running() } else { Some(stopped) }
+    })
 }
 
 /// Where `serve` keeps its state unless a flag says so.

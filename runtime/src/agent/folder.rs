@@ -62,9 +62,9 @@ impl Folder {
         read(&self.path)
     }
 
-    /// The same of a folder, if its machine runs and this user may look.
-    pub fn running(path: &Path) -> Option<State> {
-        read(path).ok()?.filter(|_| Disk::is_used(path).unwrap_or(false))
+    /// The same of a folder, if this user may look, and whether its machine runs.
+    pub fn look(path: &Path) -> Option<(State, bool)> {
+        Some((read(path).ok()??, Disk::is_used(path).unwrap_or(false)))
     }
 
     pub(super) fn write(&self, state: &State) -> Result<(), StoreError> {

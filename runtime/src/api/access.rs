@@ -252,7 +252,8 @@ impl Api {
             _ => return Ok(()),
         };
         if !scope.is_some_and(|scope| scope.covers(needed)) {
-            let has = scope.map_or("that of a machine without a gate", Scope::name);
+            let gateless = "none, being without a gate: ask on one that has one, or give `--token`";
+            let has = scope.map_or(gateless, Scope::name);
             let detail = format!("this takes the role {}, and `{name}` has {has}", needed.name());
             return Err(Problem::forbidden(detail).into());
         }

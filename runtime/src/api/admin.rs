@@ -8,8 +8,8 @@ use axum::body::Body;
 use axum::extract::{Path, Query};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use hyperscale_core::api::{Admin, AdminReply};
-use hyperscale_core::directory::{Amendment, Directory, Name, Policy, Scope, Token};
+use hyperscale_core::api::{Admin, AdminReply, CheckIn};
+use hyperscale_core::directory::{Amendment, Directory, Name, Policy, Scope, Service, Token};
 use hyperscale_core::ids::LogIndex;
 use hyperscale_core::time::WallTime;
 use serde::Deserialize;
@@ -43,9 +43,23 @@ pub(super) async fn serve(api: Api, Path(machine): Path<String>, body: Body) -> 
         let all = roster.machines.values().map(|one| one.name.as_str());
         return Err(unknown("machine", &machine, all));
     }
+    if service == Service::Leaving && !has_heir(&api, &machine).await? {
+        let detail = "no other machine that could carry the gates is heard: start one first";
+        return Err(Problem::conflict("objected", "Nothing was changed", detail).into());
+    }
     let who = &api.caller.name;
     tracing::info!(target: "audit", who, machine, ?service, "audit: a service is asked for");
     amend(&api, Amendment::Serve(name(&machine)?, service)).await
+}
+
+/// The ledger sees to it that another machine is listed, and cannot know whether that lives.
+async fn has_heir(api: &Api, leaver: &str) -> Answer<bool> {
+    let AdminReply::Survey(directory, heard) = api.ask_admin(Admin::Survey).await? else {
+        return Err(Problem::unexpected().into());
+    };
+    let lives = heard.iter().filter(|(_, ago, _)| *ago < CheckIn::SILENT_AFTER);
+    let mut machines = lives.filter_map(|(id, ..)| directory.roster.machines.get(id));
+    Ok(machines.any(|one| one.is_eligible() && one.name.as_str() != leaver))
 }
 
 pub(super) async fn tokens(api: Api) -> Answer<Json<view::Tokens>> {

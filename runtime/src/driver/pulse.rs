@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hyperscale_core::ids::LogIndex;
+use hyperscale_core::ids::{LogIndex, NodeId};
 use hyperscale_core::machine::Role;
 use hyperscale_core::node::Node;
 use hyperscale_core::stat::Counters;
@@ -20,6 +20,8 @@ use crate::store::timings;
 pub(super) const EVERY: Duration = Duration::from_millis(200);
 /// One that has not for so long hangs.
 const HANGS_AFTER: Duration = Duration::from_secs(10);
+/// Without a leader for so long it is no election any more.
+const LEADERLESS_AFTER: Duration = Duration::from_secs(3);
 /// Entries that are timed at once.
 const TIMED_MAX: usize = 1024;
 
@@ -52,6 +54,8 @@ pub(super) struct Beat {
     next: Instant,
     /// Ends of the log that are not committed, and since when.
     timed: VecDeque<(LogIndex, Instant)>,
+    /// Since when it knows no leader, and whether the log has that.
+    leaderless: Option<(Instant, bool)>,
 }
 
 impl Pulse {
@@ -73,7 +77,7 @@ impl Beat {
         let vitals = Vitals { trouble: Some(Trouble::Starting), ..Vitals::default() };
         let first = Reading { at: clock::now(), vitals, counters: Counters::default(), held: 0 };
         let pulse = Pulse { reading: Arc::new(Mutex::new(first)), syncs, commits: timings() };
-        Self { pulse, next: Instant::ZERO, timed: VecDeque::new() }
+        Self { pulse, next: Instant::ZERO, timed: VecDeque::new(), leaderless: None }
     }
 
     /// The node has taken a step, or had none to take for a while.
@@ -90,8 +94,21 @@ impl Beat {
         if now >= self.next {
             self.next = now.after(EVERY);
             let (vitals, counters) = (node.role().vitals(now), node.stats().clone());
+            self.tell(now, node.id(), vitals.trouble);
             let reading = Reading { at: now, vitals, counters, held };
             *self.pulse.reading.lock().unwrap_or_else(PoisonError::into_inner) = reading;
+        }
+    }
+
+    /// Without a quorum nobody leads who could log that there is none.
+    fn tell(&mut self, now: Instant, node: NodeId, trouble: Option<Trouble>) {
+        if trouble == Some(Trouble::Leaderless) {
+            let (since, is_told) = self.leaderless.get_or_insert((now, false));
+            if now.since(*since) >= LEADERLESS_AFTER && !std::mem::replace(is_told, true) {
+                tracing::warn!(%node, "{}", Trouble::Leaderless);
+            }
+        } else if let Some((since, true)) = self.leaderless.take().filter(|_| trouble.is_none()) {
+            tracing::info!(%node, after = ?now.since(since), "its group has a leader again");
         }
     }
 }

@@ -44,7 +44,7 @@ impl Keeper {
         peers: Peers,
     ) -> io::Result<Self> {
         let (orders, received) = sync_channel(ORDERS_MAX);
-        let mut work = Work { shelf, inbox, peers, drafts: HashMap::new() };
+        let mut work = Work { shelf, inbox, peers, drafts: HashMap::new(), trouble: None };
         std::thread::Builder::new().name("files".to_owned()).spawn(move || {
             work.begin();
             received.into_iter().for_each(|order| work.on_order(order));
@@ -65,6 +65,8 @@ struct Work {
     inbox: mpsc::Sender<Input>,
     peers: Peers,
     drafts: HashMap<FileHash, Draft>,
+    /// What was logged last. A full disk fails the same way until a file is stored again.
+    trouble: Option<io::ErrorKind>,
 }
 
 impl Work {
@@ -111,13 +113,19 @@ impl Work {
     }
 
     /// Tells what became of a file, if something did.
-    fn judge(&self, file: FileHash, outcome: io::Result<Option<Result<StoredFile, FileHash>>>) {
+    fn judge(&mut self, file: FileHash, outcome: io::Result<Option<Result<StoredFile, FileHash>>>) {
         match outcome {
-            Ok(Some(Ok(stored))) => self.tell(FileNews::Stored(stored)),
+            Ok(Some(Ok(stored))) => {
+                self.trouble = None;
+                self.tell(FileNews::Stored(stored));
+            }
             Ok(Some(Err(lost))) => self.tell(FileNews::Lost(lost)),
             Ok(None) => {}
             Err(error) => {
-                tracing::warn!(%file, %error, "a stored file is lost");
+                let is_full = error.kind() == io::ErrorKind::StorageFull;
+                if self.trouble.replace(error.kind()) != Some(error.kind()) || !is_full {
+                    tracing::warn!(%file, %error, "a stored file cannot be kept here");
+                }
                 self.tell(FileNews::Lost(file));
             }
         }

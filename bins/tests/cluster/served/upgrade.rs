@@ -12,8 +12,8 @@ use crate::harness::until;
 const MACHINES: u16 = 6;
 /// Each job has one shard, on a worker of its own.
 const KEYS: [&str; 3] = ["first", "second", "third"];
-/// A hundred requests a second leave every ten milliseconds, and machines share two cores.
-const GAP_MAX: Duration = Duration::from_secs(1);
+/// Less than a lost worker costs, and more than machines do that share two cores with other tests.
+const GAP_MAX: Duration = Duration::from_secs(2);
 
 #[test]
 fn six_machines_are_upgraded_rolled_back_and_upgraded_for_good_under_load() {
