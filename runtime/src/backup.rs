@@ -48,7 +48,7 @@ pub fn read(mut file: impl Read, shelf: Option<&Shelf>) -> io::Result<Backup> {
         let why = format!("it has format {format}, {known}: use the one that wrote it");
         return Err(io::Error::other(why));
     }
-    let backup = codec::decode(&entry(&mut file)?).map_err(io::Error::other)?;
+    let backup = Backup { format, ..codec::decode(&entry(&mut file)?).map_err(io::Error::other)? };
     loop {
         let bytes = entry(&mut file)?;
         if bytes.is_empty() {
@@ -88,12 +88,12 @@ mod tests {
     fn only_a_file_that_is_whole_is_read() {
         let (from, to, archive) = (Shelf::default(), Shelf::default(), files::name(b"archive"));
         from.keep(archive, b"archive"[..].into());
-        let ledger = codec::encode(&Backup::default(), SNAPSHOT_MAX).unwrap();
+        let ledger = codec::encode(&Backup::blank(), SNAPSHOT_MAX).unwrap();
         let file: Vec<u8> =
-            pieces((ledger, Format::OLDEST), vec![files::name(b"lost"), archive], from)
+            pieces((ledger, Format::NEWEST), vec![files::name(b"lost"), archive], from)
                 .flatten()
                 .collect();
-        assert_eq!(read(&file[..], Some(&to)).unwrap(), Backup::default());
+        assert_eq!(read(&file[..], Some(&to)).unwrap(), Backup::blank());
         assert_eq!(to.read(archive.hash, 0, archive.bytes).unwrap(), b"archive");
         for at in 0..file.len() {
             let mut flipped = file.clone();

@@ -14,7 +14,6 @@ use hyperscale_core::consensus::Message as GroupMessage;
 use hyperscale_core::consensus::{
     ConsensusConfig, Entry, Group, GroupRecord, Member, Membership, SnapshotMetadata,
 };
-use hyperscale_core::format::Format;
 use hyperscale_core::gate::{Backup, GateCommand};
 use hyperscale_core::ids::{DiskId, GroupId, LogIndex, Lsn, Term};
 use hyperscale_core::journal::{LedgerSnapshot, Record, RecoverError, Recovered, Snapshot};
@@ -99,8 +98,7 @@ pub fn found(dir: &Path, owner: Subject, how: Founding) -> Result<Founded, Store
     Ok(Founded { disk: disk.id, group })
 }
 
-/// Makes `dir` the disk of the only gate of a new group, which goes on from a ledger. It has the
-/// newest format: there is no older build to go back to.
+/// Makes `dir` the disk of the only gate of a new group, which goes on from a ledger.
 ///
 /// # Errors
 /// As [`found`], but the directory has to be emptied before another try.
@@ -110,7 +108,7 @@ pub fn found_from(dir: &Path, owner: Subject, from: Backup) -> Result<Founded, S
     let (group, index, term) = (group.unwrap_or_default(), from.index, Term::new(1));
     let head =
         SnapshotMetadata { group, membership, index, term, index_term: term, ..Default::default() };
-    let ledger = LedgerSnapshot::Gate(Box::new(from.ledger)).of_format(Format::NEWEST);
+    let ledger = LedgerSnapshot::Gate(Box::new(from.ledger)).of_format(from.format);
     let snapshot = Snapshot { head, ledger };
     let Disk { mut journal, recovered, .. } = Disk::open(dir, owner, Expect::Formed)?;
     journal.checkpoint(recovered.last, Box::new(snapshot))?;

@@ -82,7 +82,7 @@ pub(crate) struct Serve {
     #[arg(long, value_name = "DIR", requires = "founds", help_heading = FOUNDING)]
     pub(crate) authority: Option<PathBuf>,
     /// A machine that is silent for so long loses its gate and its manager [default: 10m]
-    #[arg(long, value_name = "TIME", requires = "founds", help_heading = FOUNDING)]
+    #[arg(long, value_name = "TIME", help_heading = FOUNDING)]
     pub(crate) replace_after: Option<RawDuration>,
 }
 

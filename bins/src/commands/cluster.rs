@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hyperscale_core::gate::Backup;
-use hyperscale_core::ids::{ClusterId, DiskId, LogIndex, NodeId};
+use hyperscale_core::ids::{ClusterId, DiskId, NodeId};
 use hyperscale_core::wire::frame::MAGIC;
 use hyperscale_runtime::config::{self, VoterFile};
 use hyperscale_runtime::formation::{self, Founded, Founding, Standing};
@@ -88,12 +88,7 @@ fn founded(config: &Path, how: Founding) -> Result<Vec<String>, Failure> {
         )));
     }
     let founded = match (how, owner.role) {
-        // Who joins learns the format from a snapshot, and there is none before the first entry.
-        (Founding::Init, RoleName::Gate) => formation::found_from(
-            &dir,
-            owner,
-            Backup { index: LogIndex::new(1), ..Backup::default() },
-        ),
+        (Founding::Init, RoleName::Gate) => formation::found_from(&dir, owner, Backup::blank()),
         _ => formation::found(&dir, owner, how),
     };
     let Founded { disk, group } = founded.map_err(Failure::invalid)?;

@@ -13,6 +13,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use hyperscale_core::directory::{Address, Name, Scope, Token};
+use hyperscale_core::format::Format;
 use hyperscale_core::time::WallTime;
 use hyperscale_runtime::agent::{Agent, End, Folder, Founding, Newcomer, Origin, State, Work};
 use hyperscale_runtime::api::machines::{check, check_replace_after, checked_name};
@@ -33,7 +34,7 @@ const REPLACE_AFTER: Duration = Duration::from_mins(10);
 /// The join token that is printed ends up in logs and histories.
 const JOINS_FOR: Duration = Duration::from_hours(24);
 /// The port of probes, counted from the first.
-const PROBES: u16 = 3;
+pub(super) const PROBES: u16 = 3;
 
 pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     let path = args.state_dir.clone().or_else(client::state_dir);
@@ -41,6 +42,11 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
         path.ok_or_else(|| Failure::new(Exit::Usage, "there is no home folder: say --state-dir"))?;
     let folder = Folder::open(&path).map_err(Failure::invalid)?;
     let known = folder.state()?;
+    if args.replace_after.is_some() && !args.new && !args.recover {
+        let message =
+            "in a cluster that there is: `hyperscale cluster settings --replace-after TIME`";
+        return Err(Failure::new(Exit::Usage, message));
+    }
     refuse_mismatch(args, &path, known.as_ref())?;
     let newcomer = newcomer(args, known.as_ref()).await?;
     let (listen, port) = (newcomer.listen, newcomer.address.port);
@@ -62,7 +68,8 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     if let Some(own) = state.own() {
         let (machine, datacenter, address) = (&own.name, &own.datacenter, state.address.of(None));
         let (cluster, folder) = (state.cluster, path.display());
-        tracing::info!(%machine, %cluster, %datacenter, address, %folder, "this machine");
+        let (version, reads) = (env!("CARGO_PKG_VERSION"), Format::NEWEST);
+        tracing::info!(%machine, %cluster, %datacenter, address, %folder, version, %reads, "this machine");
     }
     if args.no_start {
         return Ok(Exit::Ok);

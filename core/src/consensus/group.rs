@@ -182,6 +182,8 @@ impl<C: Command> Group<C> {
         let troubles = [
             (!self.raft.takes_part, Trouble::Withdrawn),
             (self.is_stalled(), Trouble::Stalled),
+            // Else a node with a full disk would be ready until that counts as a stall.
+            (!self.state.log().is_durable(self.state.envelope().booted), Trouble::Starting),
             (!self.state.is_voter(), Trouble::Joining),
             (self.leader().is_none(), Trouble::Leaderless),
         ];

@@ -139,6 +139,11 @@ impl<C: serde::Serialize> Log<C> {
         found.map_or(self.base, |slot| Position { term: slot.entry.term, index: slot.entry.index })
     }
 
+    /// Whether a record is durable.
+    pub(super) fn is_durable(&self, lsn: Lsn) -> bool {
+        lsn <= self.durable
+    }
+
     /// The last entry that is durable with all before it.
     pub(super) fn durable_index(&self) -> LogIndex {
         let durable = self.slots.partition_point(|slot| slot.lsn <= self.durable);

@@ -121,12 +121,6 @@ impl Autopilot {
         }
     }
 
-    /// The newest format that a machine reads, unless it is silent.
-    pub(super) fn reads(&self, now: Instant, id: NodeId) -> Option<Format> {
-        let heard = self.heard.get(&id)?;
-        (now.since(heard.at) < CheckIn::SILENT_AFTER).then_some(heard.said.reads)
-    }
-
     /// How long ago each machine was heard, and what it said.
     pub(super) fn survey(&self, now: Instant) -> Vec<(NodeId, Duration, CheckIn)> {
         self.heard.iter().map(|(id, of)| (*id, now.since(of.at), of.said.clone())).collect()

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::{GateLedger, abandon};
 use crate::consensus::ConsensusConfig;
+use crate::format::Format;
 use crate::ids::{Boot, LogIndex, NodeId};
 use crate::journal::{RecoverError, Recovered};
 use crate::limits::SNAPSHOT_MAX;
@@ -25,9 +26,19 @@ pub struct Backup {
     pub index: LogIndex,
     /// The ledger.
     pub ledger: GateLedger,
+    /// What its gates had agreed on, and the next go on with: who recovers from an upgrade that went
+    /// wrong still wants the way back. A file has it in its header.
+    #[serde(skip)]
+    pub format: Format,
 }
 
 impl Backup {
+    /// What a cluster begins with that goes on from none. It has an entry, since members that join
+    /// learn the format from a snapshot.
+    pub fn blank() -> Self {
+        Self { index: LogIndex::new(1), ledger: GateLedger::default(), format: Format::NEWEST }
+    }
+
     /// Everything on the disk of one gate, whether it knew it to be committed or not.
     ///
     /// # Errors
@@ -39,7 +50,7 @@ impl Backup {
         for (index, command) in replica.group().uncommitted() {
             ledger.apply(index, command);
         }
-        Ok(Self { index: replica.group().last(), ledger })
+        Ok(Self { index: replica.group().last(), ledger, format: replica.formats().agreed })
     }
 
     /// What a new cluster begins with at this time.
@@ -47,7 +58,11 @@ impl Backup {
     pub fn reincarnated(self, time: WallTime) -> Self {
         let mut ledger = self.ledger.restored();
         abandon(&mut ledger, self.index, time);
-        Self { index: LogIndex::new(self.index.get().saturating_add(LEAP)), ledger }
+        Self {
+            index: LogIndex::new(self.index.get().saturating_add(LEAP)),
+            ledger,
+            format: self.format,
+        }
     }
 
     pub(super) fn write(&self) -> Result<Vec<u8>, CodecError> {

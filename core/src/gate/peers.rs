@@ -17,7 +17,7 @@ use crate::config::GateConfig;
 use crate::consensus::{Input, Member};
 use crate::ids::{BootId, GroupId, LogIndex, Lsn, NodeId};
 use crate::machine::{Cx, Machine as _, Wake};
-use crate::membership::{self, MemberRole, Membership, Standing};
+use crate::membership::{self, MemberRole, Membership, Narrator, Standing};
 use crate::replica::Replica;
 use crate::stat::Stat;
 use crate::time::Instant;
@@ -27,6 +27,7 @@ use crate::wire::{SessionAck, SessionBeat};
 #[derive(Debug)]
 pub(super) struct Peers {
     membership: Membership,
+    narrator: Narrator,
     tenure: Tenure,
     grants: Grants,
     ttl: Duration,
@@ -41,6 +42,7 @@ impl Peers {
         let others = (config.consensus.peers.clone(), MemberRole::Gate);
         Self {
             membership: Membership::new(config.membership, me, others),
+            narrator: Narrator::default(),
             tenure: Tenure::new(config.session_ttl),
             grants: Grants::new(config.session_ttl, config.consensus.drift_ppm),
             ttl: config.session_ttl,
@@ -61,7 +63,7 @@ impl Peers {
 
     pub(super) fn on_members(&mut self, cx: &mut Cx<'_>, input: membership::Input) {
         for event in self.membership.handle(cx, input) {
-            event.log();
+            self.narrator.tell(cx.now(), event);
         }
     }
 

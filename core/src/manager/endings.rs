@@ -141,7 +141,11 @@ impl<'a> Open<'a> {
         let open = progress.started.saturating_sub(progress.ended);
         let items = self.undone(&progress, self.ceiling).saturating_add(open);
         let mut losses = Losses::new();
-        self.declare(&mut losses, LossKind::Unreported, (cut, until), items);
+        // Arrivals that it was permitted are issued by nobody else, however soon another takes over.
+        let schedule = self.workflow.executor.schedule();
+        let resumes = schedule.map(|all| all.due(self.share.stripe.global(self.ceiling)));
+        let resumes = resumes.zip(span).map_or(until, |(due, span)| due.min(span).max(until));
+        self.declare(&mut losses, LossKind::Unreported, (cut, resumes), items);
         losses.iter_mut().for_each(|loss| loss.numbers = self.doubted(&progress));
         // It will never have a last word in which to say so.
         if let Some(RunBeat { plan_time: Some(from), progress: then, .. }) = self.deaf
@@ -389,7 +393,8 @@ mod tests {
             };
             let ended = |open: &Open<'_>| {
                 let command = open.lost(None, joined);
-                let ManagerCommand::EndRun { ceiling, .. } = command else { panic!() };
+                let ManagerCommand::EndRun { ceiling, losses, .. } = command else { panic!() };
+                assert_eq!(losses[0].until, PlanTime::at(duration), "the hole ends at its ceiling");
                 ceiling
             };
             assert_eq!(ended(&open), 40, "what it may have issued is not issued again");

@@ -7,7 +7,7 @@ use crate::config::ManagerConfig;
 use crate::ids::{BootId, NodeId};
 use crate::lease::FOLLOWERS_HEAR_EVERY;
 use crate::machine::{Cx, Machine as _};
-use crate::membership::{Input, MemberRole, Membership, Standing};
+use crate::membership::{Input, MemberRole, Membership, Narrator, Standing};
 use crate::time::Instant;
 use crate::wire::Message;
 
@@ -34,6 +34,7 @@ pub(super) struct Members {
     /// How often a worker beats.
     beats: Duration,
     listing: Listing,
+    narrator: Narrator,
 }
 
 impl Members {
@@ -43,13 +44,18 @@ impl Members {
         let peers = (config.consensus.peers.clone(), MemberRole::Manager);
         let beats = config.lease.heartbeat_interval();
         let all = Membership::new(config.membership, me, peers);
-        Self { all: all.with_beats(beats * FOLLOWERS_HEAR_EVERY), beats, listing: Listing::Unknown }
+        Self {
+            all: all.with_beats(beats * FOLLOWERS_HEAR_EVERY),
+            beats,
+            listing: Listing::Unknown,
+            narrator: Narrator::default(),
+        }
     }
 
     /// Takes an input.
     pub(super) fn handle(&mut self, cx: &mut Cx<'_>, input: Input) {
         for event in self.all.handle(cx, input) {
-            event.log();
+            self.narrator.tell(cx.now(), event);
         }
     }
 

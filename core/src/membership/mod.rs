@@ -30,7 +30,7 @@ mod tests;
 
 use std::time::Duration;
 
-pub use event::Event;
+pub use event::{Event, Narrator};
 pub use message::{Kind, MemberRole, Message, Standing, Update};
 pub use suspicion::{SuspicionView, timeout as suspicion_timeout};
 

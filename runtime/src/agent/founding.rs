@@ -145,7 +145,7 @@ impl Newcomer {
 impl Origin {
     async fn ledger(&self, folder: &Folder) -> Result<Backup, AgentError> {
         let backup = match self {
-            Self::Nothing => return Ok(Backup::default()),
+            Self::Nothing => return Ok(Backup::blank()),
             Self::File(path) => read(path, None)?,
             Self::Remains(old) => {
                 refuse_alive(old).await?;

@@ -35,6 +35,7 @@ fn four_commands_make_a_cluster_that_outlives_its_first_machine() {
         let list = fleet.said(1, "machines");
         (has_seats(&list, "m3") && !has_seats(&list, "m0")).then_some(())
     });
+    assert!(fleet.said(1, "machines").contains("its process down"));
     let story: String = (0..4).map(|machine| fleet.log(machine)).collect();
     for once in ["job submitted", "job started", "job ended", "a machine is silent"] {
         assert_eq!(story.matches(once).count(), 1, "{once}: {story}");
@@ -130,6 +131,8 @@ fn a_backup_under_load_and_a_last_gate_each_go_on_as_another_cluster() {
     until("it says why", LIMIT, || {
         fleet.said(1, "machines").contains("reaches no majority").then_some(())
     });
+    assert!(fleet.said(1, "status --stale").contains(&format!("{open:<8} running")));
+    until("it logs why", LIMIT, || fleet.log(1).contains("it knows no leader").then_some(()));
     fleet.kill(1);
     let number = |job: &str| job[1..].parse::<u64>().unwrap();
     for (machine, args) in [(3, &["--new", "--restore", "saved"][..]), (1, &["--recover"])] {

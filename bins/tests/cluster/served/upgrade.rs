@@ -20,7 +20,7 @@ fn six_machines_are_upgraded_rolled_back_and_upgraded_for_good_under_load() {
     let Ok(last) = std::env::var("HYPERSCALE_LAST") else {
         return println!("not covered: upgrades, for want of HYPERSCALE_LAST=$(.ci/last)");
     };
-    let mut fleet = Fleet::new(MACHINES);
+    let mut fleet = Fleet::new(MACHINES + 1);
     fleet.builds = (0..MACHINES).map(|machine| (machine, last.clone())).collect();
     let join = fleet.found(0, &["--new"]);
     (1..MACHINES).for_each(|machine| fleet.start(machine, &join));
@@ -36,10 +36,12 @@ fn six_machines_are_upgraded_rolled_back_and_upgraded_for_good_under_load() {
         swap(&mut fleet, machine, None, &admin);
         if machine == 0 {
             assert!(fleet.refused(0, "cluster upgrade --finalize").contains("m5"));
+            assert!(fleet.said(0, "machines").contains("an older build runs on"));
         }
     }
     assert!(fleet.said(0, "cluster upgrade").contains("All read format 13"));
     assert!(fleet.refused(0, "cluster settings --replace-after 1m").contains("--finalize"));
+    fleet.said(0, "cluster backup half-way");
     (0..MACHINES).for_each(|machine| swap(&mut fleet, machine, Some(&last), &admin));
     (0..MACHINES).for_each(|machine| swap(&mut fleet, machine, None, &admin));
     assert!(fleet.said(0, "cluster upgrade --finalize").contains("Format 13 is final"));
@@ -59,6 +61,10 @@ fn six_machines_are_upgraded_rolled_back_and_upgraded_for_good_under_load() {
     fleet.start(0, &[""; 0]);
     fleet.settled(0, MACHINES);
     jobs.iter().zip(KEYS).for_each(|(job, key)| judge(&fleet, job, key));
+
+    fleet.found(MACHINES, &["--new", "--restore", "half-way"]);
+    fleet.settled(MACHINES, 1);
+    assert!(fleet.said(MACHINES, "cluster upgrade").contains("older builds can come back"));
 }
 
 fn stop(fleet: &mut Fleet, machine: u16) {

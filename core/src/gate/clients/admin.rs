@@ -3,8 +3,8 @@
 use super::calls::Calls;
 use super::questions;
 use super::upgrade::Upgrade;
-use crate::api::{Admin, AdminReply, Reader, Refusal, Reply};
-use crate::directory::{Machine, Objection};
+use crate::api::{Admin, AdminReply, Refusal, Reply};
+use crate::directory::Objection;
 use crate::gate::autopilot::Autopilot;
 use crate::gate::backup::Backup;
 use crate::gate::ledger::GateLedger;
@@ -12,7 +12,6 @@ use crate::gate::models::GateCommand;
 use crate::ids::CallId;
 use crate::machine::Cx;
 use crate::replica::Replica;
-use crate::time::Instant;
 use crate::wire::Formats;
 
 /// Answers one. `None`: it waits for its entry, or for other nodes.
@@ -32,6 +31,10 @@ pub(super) fn serve(
         Admin::Jobs => return Some(questions::list(ledger)),
         Admin::Tenant(job) => AdminReply::Tenant(ledger.jobs.tenant(job).cloned()),
         Admin::CheckIn(machine, said) => {
+            upgrade.on_check_in(
+                machine,
+                Formats { agreed: replica.formats().agreed, newest: said.reads },
+            );
             autopilot.on_check_in(cx, replica, machine, *said);
             AdminReply::Done
         }
@@ -45,24 +48,15 @@ pub(super) fn serve(
             return seq.is_none().then_some(Reply::Refused(Refusal::Full));
         }
         Admin::Backup => {
-            let backup = Backup { index: replica.applied(), ledger: ledger.clone() };
+            let format = replica.formats().agreed;
+            let backup = Backup { index: replica.applied(), ledger: ledger.clone(), format };
             let Ok(bytes) = backup.write() else { return Some(Reply::Refused(Refusal::Full)) };
             let archives = ledger.archives().map(|(_, file)| file).collect();
-            AdminReply::Backup(bytes, replica.formats().agreed, archives)
+            AdminReply::Backup(bytes, format, archives)
         }
         Admin::Formats | Admin::Finalize => {
-            let spares = spares(cx.now(), replica, autopilot);
-            upgrade.on_called(cx, replica, (call, asked == Admin::Finalize), spares);
+            upgrade.on_called(cx, replica, call, asked == Admin::Finalize);
             return None;
         }
     }))
-}
-
-/// Machines that have no seat and may get one.
-fn spares(now: Instant, replica: &Replica<GateLedger>, autopilot: &Autopilot) -> Vec<Reader> {
-    let agreed = replica.formats().agreed;
-    let is_spare = |one: &Machine| one.is_eligible() && one.gate.or(one.manager).is_none();
-    let spares = replica.ledger().directory.roster.machines.iter().filter(|(_, one)| is_spare(one));
-    let formats = |id| autopilot.reads(now, id).map(|newest| Formats { agreed, newest });
-    spares.map(|(id, _)| Reader { node: *id, tier: None, formats: formats(*id) }).collect()
 }

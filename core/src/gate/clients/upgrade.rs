@@ -1,7 +1,8 @@
 //! Finalizing an upgrade: the groups agree on a newer format, once everybody reads it.
 //!
-//! An operator's call polls every gate and manager. Only answers to that poll count, since a node
-//! that was of the new build a moment ago may have been rolled back.
+//! An operator's call polls every gate and manager, and awaits the next check-in of every machine
+//! that may become one. Nothing earlier counts: what was of the new build a moment ago may have
+//! been rolled back.
 //!
 //! | a call that | on | does |
 //! |---|---|---|
@@ -22,7 +23,7 @@ use std::time::Duration;
 
 use crate::api::{AdminReply, Reader, Reply};
 use crate::config::{DatacenterConfig, GateConfig};
-use crate::directory::Tier;
+use crate::directory::{Machine, Tier};
 use crate::format::Format;
 use crate::gate::ledger::GateLedger;
 use crate::ids::{CallId, NodeId};
@@ -32,8 +33,8 @@ use crate::rng::Stream;
 use crate::time::Instant;
 use crate::wire::{FormatMessage, Formats};
 
-/// Who has not answered after so long is silent.
-const POLL_FOR: Duration = Duration::from_millis(1500);
+/// Who has not answered after so long is silent; machines check in once a second.
+const POLL_FOR: Duration = Duration::from_millis(2500);
 /// So often managers are told what the gates have agreed on.
 const TELL_EVERY: Duration = Duration::from_secs(2);
 
@@ -65,13 +66,13 @@ impl Upgrade {
         (self.peers, self.managers) = (peers.to_vec(), managers(all));
     }
 
-    /// An operator asks. `spares`: machines without a seat, which have no node to ask.
+    /// An operator asks.
     pub(super) fn on_called(
         &mut self,
         cx: &mut Cx<'_>,
         replica: &Replica<GateLedger>,
-        (call, finalizes): (CallId, bool),
-        spares: Vec<Reader>,
+        call: CallId,
+        finalizes: bool,
     ) {
         let me = replica.group().me().node;
         let members = replica.group().membership().members().map(|member| member.node);
@@ -83,6 +84,10 @@ impl Upgrade {
             tier: Some(tier),
             formats: (node == me).then(|| replica.formats()),
         };
+        let is_spare = |one: &Machine| one.is_eligible() && one.gate.or(one.manager).is_none();
+        let machines = replica.ledger().directory.roster.machines.iter();
+        let spares = machines.filter(|(_, one)| is_spare(one));
+        let spares = spares.map(|(id, _)| Reader { node: *id, tier: None, formats: None });
         let readers = nodes.map(reader).chain(spares).collect();
         let (number, until) = (cx.rng(Stream::Ids).next_u64(), cx.now().after(POLL_FOR));
         let poll = Poll { number, until, finalizes, readers };
@@ -95,9 +100,17 @@ impl Upgrade {
         let Some(poll) = self.polls.values_mut().find(|poll| poll.number == number) else {
             return false;
         };
-        let awaited = poll.readers.iter_mut().find(|one| one.node == from && is_awaited(one));
-        awaited.map(|reader| reader.formats = Some(formats)).is_some()
+        let awaited = poll.readers.iter_mut().find(|one| one.node == from && one.tier.is_some());
+        awaited.is_some_and(|reader| reader.formats.replace(formats).is_none())
             && !poll.readers.iter().any(is_awaited)
+    }
+
+    /// A machine checks in.
+    pub(super) fn on_check_in(&mut self, machine: NodeId, formats: Formats) {
+        let readers = self.polls.values_mut().flat_map(|poll| &mut poll.readers);
+        for spare in readers.filter(|one| one.node == machine && one.tier.is_none()) {
+            spare.formats = Some(formats);
+        }
     }
 
     /// The gates have agreed on a newer format: managers hear of it at once.
@@ -146,7 +159,7 @@ impl Upgrade {
 
 impl Poll {
     fn ask(&self, cx: &mut Cx<'_>) {
-        for reader in self.readers.iter().filter(|reader| is_awaited(reader)) {
+        for reader in self.readers.iter().filter(|one| one.tier.is_some() && is_awaited(one)) {
             cx.out.send_volatile(reader.node, FormatMessage::Ask { poll: self.number });
         }
     }
@@ -157,7 +170,7 @@ impl Poll {
 }
 
 fn is_awaited(reader: &Reader) -> bool {
-    reader.tier.is_some() && reader.formats.is_none()
+    reader.formats.is_none()
 }
 
 fn managers(datacenters: &[DatacenterConfig]) -> Vec<NodeId> {

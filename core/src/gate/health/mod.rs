@@ -342,7 +342,7 @@ fn alert(cx: &mut Cx<'_>, dc: &Datacenter, judged: &Judged, config: &HealthConfi
     let Some(moved) = class else { return };
     if moved.flaps {
         cx.count(Stat::DatacenterFlaps);
-        tracing::warn!(datacenter = %name, "fails too often and is held back");
+        tracing::warn!(datacenter = %name, "a datacenter keeps failing: it is trusted again later");
     }
     let (before, now, why) = (moved.from.name(), moved.to.name(), standing.why.as_str());
     if moved.to > moved.from && moved.to.is_failure() {
@@ -352,7 +352,7 @@ fn alert(cx: &mut Cx<'_>, dc: &Datacenter, judged: &Judged, config: &HealthConfi
         let well = moved.to == HealthClass::Healthy;
         cx.count(if well { Stat::DatacenterWell } else { Stat::DatacenterMoved });
         if moved.from.is_failure() && !moved.to.is_failure() {
-            tracing::info!(datacenter = %name, "a datacenter is well");
+            tracing::info!(datacenter = %name, "a datacenter has been well for a while");
         }
     }
 }

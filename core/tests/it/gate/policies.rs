@@ -200,7 +200,7 @@ fn a_salvaged_disk_has_every_job_and_the_next_cluster_runs_none_of_them() {
         panic!()
     };
     assert_eq!(codec::decode::<Backup>(&bytes).unwrap(), salvaged);
-    let Backup { index, ledger } = salvaged.reincarnated(WallTime::from_millis(5));
+    let Backup { index, ledger, .. } = salvaged.reincarnated(WallTime::from_millis(5));
 
     ledger.check_all().unwrap();
     assert!(index.get() > newest.get() + 1_000_000);

@@ -38,7 +38,7 @@ fn one_who_is_silent_older_or_answers_another_poll_holds_it_up() {
             let told = FormatMessage::Tell { poll: poll ^ other, formats };
             left.extend(world.run(received(WEST, told)));
         }
-        left.extend(world.wake_until(3 * S).into_iter().map(|(_, line)| line));
+        left.extend(world.wake_until(4 * S).into_iter().map(|(_, line)| line));
         assert!(left.iter().any(|line| line.contains("Formats(Format(12), [")), "{left:?}");
         let refused = Reply::Admin(AdminReply::Objected(Objection::NotFinalized));
         assert_eq!(use_newest(&mut world), refused);

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use hyperscale_core::api::CheckIn;
-use hyperscale_core::directory::{self, Directory, Seat, Service, Tier};
+use hyperscale_core::directory::{self, Directory, Roster, Seat, Service, Tier};
+use hyperscale_core::format::Format;
 use hyperscale_core::ids::NodeId;
 use hyperscale_core::vitals::Vitals;
 use serde::{Deserialize, Serialize};
@@ -96,6 +97,9 @@ impl Machines {
             warnings.push(format!("this gate reaches no majority of gates: {stale}"));
             settled = false;
         }
+        let groups = heard.iter().filter_map(|(.., said)| said.gate.as_ref()?.group.as_ref());
+        let agreed = groups.map(|group| group.format).max().unwrap_or_default();
+        warnings.extend(builds(roster, heard, agreed));
         let gates: Vec<_> =
             roster.seats(Tier::Gates, "").map(|(_, one)| one.name.as_str()).collect();
         let managers = roster.datacenters().into_iter().map(|name| (Tier::Managers, name.as_str()));
@@ -107,8 +111,9 @@ impl Machines {
                 machines.is_empty() || seated.len() >= if eligible >= VOTERS { VOTERS } else { 1 };
             let is_silent = |id: &NodeId| recent(last(*id)).is_none();
             let silent = seated.iter().filter(|(id, _)| is_silent(id)).count();
+            let can_read = |id| recent(last(id)).is_some_and(|said| said.reads >= agreed);
             let has_spare = pool()
-                .any(|(id, one)| one.is_eligible() && one.seat(tier).is_none() && !is_silent(&id));
+                .any(|(id, one)| one.is_eligible() && one.seat(tier).is_none() && can_read(id));
             let names: Vec<_> = seated.iter().map(|(_, one)| one.name.as_str()).collect();
             let group = Group { tier, datacenter, names, silent, has_spare };
             // Where the same machines carry both, what is said of the gates says it all.
@@ -120,6 +125,19 @@ impl Machines {
         }
         Self { machines, settled, has_quorum, age_ms: age.map(millis), warnings }
     }
+}
+
+/// Who lags behind in an upgrade.
+fn builds(roster: &Roster, heard: &[Heard], agreed: Format) -> Option<String> {
+    let newest = heard.iter().map(|(.., said)| said.reads).max()?.min(Format::NEWEST);
+    let older: Vec<_> = heard.iter().filter(|(.., said)| said.reads < newest).collect();
+    let machines = older.iter().filter_map(|(id, ..)| roster.machines.get(id));
+    let names = machines.map(|one| one.name.as_str()).collect::<Vec<_>>().join(", ");
+    let then = match older.iter().any(|(.., said)| said.reads < agreed) {
+        true => "it can take no seat, since the upgrade is finalized",
+        false => "the upgrade is not finished",
+    };
+    (!names.is_empty()).then(|| format!("an older build runs on {names}: {then}"))
 }
 
 /// The seats of one group.
@@ -160,7 +178,10 @@ impl Group<'_> {
             };
             format!("{silent} of {all} {who} is silent, and one more would stop {what}: {then}")
         } else if all < VOTERS {
-            format!("losing {names} stops {what}: with {VOTERS} machines the {who} bear a loss")
+            format!(
+                "losing {names} stops {what}: the {who} bear a loss once {VOTERS} machines are \
+                 more than workers"
+            )
         } else {
             return None;
         })
