@@ -17,7 +17,7 @@ use crate::ids::{BootId, NodeId, PartIx, RunId, ShardId};
 use crate::input::Progress;
 use crate::machine::Cx;
 use crate::plan::{Executor, Lane, PlanTime, Share, Workflow};
-use crate::report::{Loss, LossKind, Numbers};
+use crate::report::{Loss, LossKind, Numbers, clipped};
 use crate::wire::{Final, RunBeat, RunEnd};
 
 /// By their clocks workers end a run so much before its time at most.
@@ -75,7 +75,10 @@ impl<'a> Open<'a> {
         let outcome = match end.end {
             RunEnd::Completed => RunOutcome::Completed,
             RunEnd::Stopped => RunOutcome::Stopped,
-            RunEnd::Failed { reason } => RunOutcome::Failed { reason }.clipped(),
+            // It is the worker's word, and goes to terminals.
+            RunEnd::Failed { reason } => {
+                RunOutcome::Failed { reason: clipped(&reason).replace(char::is_control, " ") }
+            }
         };
         let at = end.plan_time.unwrap_or(self.run.joined).max(self.run.joined);
         let until = match (&outcome, self.workflow.planned_span()) {

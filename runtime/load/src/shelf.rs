@@ -22,6 +22,8 @@ use super::table::Table;
 
 /// Bytes that are read at a time.
 const READ_BYTES: usize = 1 << 20;
+/// So much of a disk is left to journals, or a quarter of a small one.
+const RESERVED_BYTES: u64 = 256 << 20;
 /// How a file is called that is not whole.
 const BEGUN: &str = "part";
 
@@ -268,11 +270,27 @@ impl Shelf {
     }
 }
 
+/// Any operator may bring files, and a gate whose journal has no room cannot even revoke a token.
+fn leaves_room(file: &File, bytes: u64) -> io::Result<()> {
+    let disk = rustix::fs::fstatvfs(file)?;
+    let [free, all] = [disk.f_bavail, disk.f_blocks].map(|of| of.saturating_mul(disk.f_frsize));
+    let reserved = RESERVED_BYTES.min(all / 4);
+    // A file system that tells no size has none to run out of.
+    if all > 0 && free < reserved.saturating_add(bytes) {
+        let why = format!("the last {} MiB of the disk are left to the journal", reserved >> 20);
+        return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+    }
+    Ok(())
+}
+
 impl Draft {
     /// Writes what follows.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         match &mut self.to {
-            Sink::File(file, _) => file.write_all(bytes)?,
+            Sink::File(file, _) => {
+                leaves_room(file, bytes.len() as u64)?;
+                file.write_all(bytes)?;
+            }
             Sink::Memory(all) => all.extend_from_slice(bytes),
         }
         self.hash.0.update(bytes);

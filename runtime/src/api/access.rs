@@ -160,8 +160,8 @@ impl Known {
 
 impl Api {
     /// Whether what the caller has shown is still good, as far as this gate knows.
-    pub(super) fn is_welcome(&self) -> bool {
-        self.caller.secret.is_none_or(|secret| self.bearer(&secret).is_ok())
+    pub(super) fn check_welcome(&self) -> Answer<()> {
+        self.caller.secret.map_or(Ok(()), |secret| self.bearer(&secret).map(drop))
     }
 
     async fn identify(

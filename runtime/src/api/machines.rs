@@ -98,7 +98,8 @@ pub(super) async fn check_in(
     let change = if leaves && machine.service != Service::Leaving {
         Some(Amendment::Serve(machine.name.clone(), Service::Leaving))
     } else {
-        (machine.address != address).then_some(Amendment::Move(id, address))
+        let may_move = machine.address != address && !usurps(roster, machine, &address);
+        may_move.then_some(Amendment::Move(id, address))
     };
     if let Some(change) = change
         && known.is_true()
@@ -109,6 +110,14 @@ pub(super) async fn check_in(
         api.ask_admin(Admin::CheckIn(id, Box::new(nodes))).await?;
     }
     Ok(Json((roster.version > version).then(|| roster.clone())))
+}
+
+/// Who has the address of a silent machine gets its seats without the wait. So only one that holds
+/// them already is believed that it has moved there, until the other moves too, or is removed.
+fn usurps(roster: &Roster, mover: &Machine, to: &Address) -> bool {
+    let there = roster.machines.values().filter(|one| one.address == *to && one.is_eligible());
+    let mut seats = there.flat_map(|one| [(one.gate, mover.gate), (one.manager, mover.manager)]);
+    mover.gate.is_none() && seats.any(|(theirs, own)| theirs.is_some() && own.is_none())
 }
 
 pub(super) async fn credentials(api: Api, Path(number): Path<u64>) -> Answer<Json<Issued>> {
@@ -195,4 +204,24 @@ fn authority(api: &Api) -> Answer<&(ClusterId, Authority)> {
         let detail = "this cluster is run from files, not by `hyperscale serve`";
         Problem::conflict("no-machines", "No machine can join", detail).into()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use hyperscale_core::bounded::BoundedString;
+    use hyperscale_core::directory::Seat;
+
+    use super::*;
+
+    #[test]
+    fn a_spare_cannot_move_to_where_a_gate_is() {
+        let at = |host| Address { host: BoundedString::truncated(host), port: 7400 };
+        let machine = |host| Machine::new(Name::default(), Name::default(), at(host), false);
+        let seat = Some(Seat { node: NodeId::new(9), founds: false, is_retired: false });
+        let mut roster = Roster::default();
+        roster.machines.insert(NodeId::new(1), Machine { gate: seat, ..machine("a") }).unwrap();
+        assert!(usurps(&roster, &machine("b"), &at("a")));
+        assert!(!usurps(&roster, &machine("b"), &at("c")));
+        assert!(!usurps(&roster, &Machine { gate: seat, ..machine("b") }, &at("a")));
+    }
 }

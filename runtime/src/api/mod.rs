@@ -240,6 +240,8 @@ impl Api {
     }
 
     async fn ask(&self, command: Command) -> Answer<Reply> {
+        // A body may have been on its way for longer than its token was good.
+        self.check_welcome()?;
         let asked = self.gate.ask_as(self.caller.tenant.clone(), command);
         match tokio::time::timeout(ANSWER_WITHIN, asked).await {
             Ok(Ok(Reply::Refused(refusal))) => Err(Box::new(refusal.into())),

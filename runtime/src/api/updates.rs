@@ -98,7 +98,7 @@ struct Feed {
 impl Feed {
     async fn next(&mut self) -> Option<Event> {
         loop {
-            if !self.api.is_welcome() {
+            if self.api.check_welcome().is_err() {
                 return None;
             }
             if let Some(event) = self.ready.pop_front() {

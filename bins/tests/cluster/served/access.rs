@@ -4,12 +4,14 @@ use std::fs;
 use std::thread::sleep;
 use std::time::Duration;
 
+use futures_util::stream;
+use hyperscale_runtime::files::name;
 use hyperscale_runtime::trust::{Anchor, Secret, client_of_gates};
-use reqwest::Method;
+use reqwest::{Body, Method};
 use serde_json::{Value, json};
 
 use crate::fleet::{Fleet, LIMIT};
-use crate::harness::until;
+use crate::harness::{Small, until};
 
 /// Status and body of one request to the gate of machine 0.
 fn call(fleet: &Fleet, token: &str, method: &str, path: &str, body: &Value) -> (u16, String) {
@@ -165,4 +167,52 @@ fn load_goes_nowhere_that_a_policy_denies_whatever_a_name_resolves_to() {
     );
     denied(&own, "*.shop.example");
     fleet.said(0, &submit("base_url: demo"));
+}
+
+#[test]
+fn a_token_that_is_revoked_while_its_body_comes_does_nothing() {
+    let mut fleet = Fleet::new(1);
+    fleet.found(0, &["--new"]);
+    fleet.settled(0, 1);
+    let token = fleet.said(0, "token create fired --role admin");
+    let client = client_of_gates(Anchor::Pinned(token.parse::<Secret>().unwrap().pin())).unwrap();
+    let (pieces, body) = tokio::sync::mpsc::channel::<std::io::Result<String>>(2);
+    let body = stream::unfold(body, async |mut body| Some((body.recv().await?, body)));
+    let url = format!("https://{}/v1/tokens", fleet.addr(0, 7400));
+    let request = client.no_proxy().build().unwrap().post(url).bearer_auth(token);
+    let request = request.header("content-type", "application/json").body(Body::wrap_stream(body));
+    pieces.blocking_send(Ok(" ".repeat(60_000))).unwrap();
+    std::thread::scope(|scope| {
+        let held = scope.spawn(|| fleet.within(request.send()).unwrap().status().as_u16());
+        sleep(Duration::from_millis(500));
+        fleet.said(0, "token revoke fired");
+        sleep(Duration::from_secs(1));
+        let _ = pieces.blocking_send(Ok(json!({"name": "heir", "role": "admin"}).to_string()));
+        drop(pieces);
+        assert_eq!(held.join().unwrap(), 401);
+    });
+}
+
+#[test]
+fn files_leave_room_for_the_journal() {
+    let mut fleet = Fleet::new(1);
+    let Some(_disk) = Small::at(fleet.folder(0), 16) else {
+        return println!("not covered: a small disk");
+    };
+    fleet.found(0, &["--new"]);
+    fleet.settled(0, 1);
+    let token = fleet.said(0, "token create greedy --tenant greedy");
+    // Each size until it is refused, so that no gap is left.
+    for bytes in [4 << 20, 512 << 10, 64 << 10, 8 << 10, 1 << 10] {
+        let is_refused = (0..20).any(|n| {
+            let body = json!(format!("{n}{}", "x".repeat(bytes)));
+            let path = format!("/v1/files/{}", name(body.to_string().as_bytes()).hash);
+            let (status, said) = call(&fleet, &token, "put", &path, &body);
+            assert!(status == 201 || said.contains("left to the journal"), "{status}: {said}");
+            status == 507
+        });
+        assert!(is_refused);
+    }
+    (0..20).for_each(|n| drop(fleet.said(0, &format!("token create t{n}"))));
+    fleet.said(0, "token revoke greedy");
 }

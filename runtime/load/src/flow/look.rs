@@ -16,6 +16,8 @@ use crate::http::response::ResponseParser;
 /// The parsers of paths and selectors call themselves for each of these, and that of paths takes
 /// several times as long with each.
 const GROUPS_MAX: usize = 8;
+/// Matching a selector calls itself for each combinator.
+const BYTES_MAX: usize = 1000;
 
 /// A place in a response.
 #[derive(Debug)]
@@ -157,6 +159,9 @@ pub(crate) fn regex(text: &str) -> Result<Regex, String> {
 
 /// All are counted, not those in one another: telling which are quoted would be a second parser.
 fn shallow(text: &str) -> Result<&str, String> {
+    if text.len() > BYTES_MAX {
+        return Err(format!("it has {} bytes, at most {BYTES_MAX} are read", text.len()));
+    }
     match text.matches(['(', '?']).count() {
         0..=GROUPS_MAX => Ok(text),
         more => Err(format!("it has {more} of `(` and `?`, at most {GROUPS_MAX} are read")),
@@ -269,5 +274,13 @@ mod tests {
         assert!(path.starts_with("`$a` is no path of RFC 9535: "), "{path}");
         let css = CaptureFrom::Css { selector: "a[".to_owned(), attribute: None };
         assert_eq!(Look::new(&css).unwrap_err(), "`a[` is no CSS selector");
+    }
+
+    #[test]
+    fn a_selector_is_no_longer_than_the_stack_bears() {
+        let chain = |terms| vec!["i"; terms].join("+");
+        assert!(shallow(&chain(30_001)).unwrap_err().contains("at most 1000"));
+        let longest = CaptureFrom::Css { selector: chain(500), attribute: None };
+        assert_eq!(found(longest, &"<i>x</i>".repeat(600))[0], "x");
     }
 }
