@@ -69,7 +69,10 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
         let (machine, datacenter, address) = (&own.name, &own.datacenter, state.address.of(None));
         let (cluster, folder) = (state.cluster, path.display());
         let (version, reads) = (env!("CARGO_PKG_VERSION"), Format::NEWEST);
-        tracing::info!(%machine, %cluster, %datacenter, address, %folder, version, %reads, "this machine");
+        tracing::info!(
+            %machine, %cluster, %datacenter, address, %folder, version, %reads,
+            "this machine"
+        );
     }
     if args.no_start {
         return Ok(Exit::Ok);

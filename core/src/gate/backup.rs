@@ -26,8 +26,8 @@ pub struct Backup {
     pub index: LogIndex,
     /// The ledger.
     pub ledger: GateLedger,
-    /// What its gates had agreed on, and the next go on with: who recovers from an upgrade that went
-    /// wrong still wants the way back. A file has it in its header.
+    /// What its gates had agreed on, and the next go on with: who recovers from an upgrade that
+    /// went wrong still wants the way back. A file has it in its header.
     #[serde(skip)]
     pub format: Format,
 }

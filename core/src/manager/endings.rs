@@ -144,7 +144,7 @@ impl<'a> Open<'a> {
         let open = progress.started.saturating_sub(progress.ended);
         let items = self.undone(&progress, self.ceiling).saturating_add(open);
         let mut losses = Losses::new();
-        // Arrivals that it was permitted are issued by nobody else, however soon another takes over.
+        // What it was permitted is issued by nobody else, however soon another takes over.
         let schedule = self.workflow.executor.schedule();
         let resumes = schedule.map(|all| all.due(self.share.stripe.global(self.ceiling)));
         let resumes = resumes.zip(span).map_or(until, |(due, span)| due.min(span).max(until));
