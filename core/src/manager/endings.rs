@@ -145,7 +145,7 @@ impl<'a> Open<'a> {
         let items = self.undone(&progress, self.ceiling).saturating_add(open);
         let mut losses = Losses::new();
         // What it was permitted is issued by nobody else, however soon another takes over.
-        let schedule = self.workflow.executor.schedule();
+        let schedule = self.workflow.executor.schedule().filter(|_| progress.next < self.ceiling);
         let resumes = schedule.map(|all| all.due(self.share.stripe.global(self.ceiling)));
         let resumes = resumes.zip(span).map_or(until, |(due, span)| due.min(span).max(until));
         self.declare(&mut losses, LossKind::Unreported, (cut, resumes), items);

@@ -36,6 +36,7 @@ pub(super) async fn put(
             break;
         }
     }
+    api.check_welcome()?;
     // Without this last word the file ends too early.
     let _ = pieces.send(None).await;
     let written = written.await.map_err(|_| Problem::unexpected())?;

@@ -16,8 +16,11 @@ use crate::http::response::ResponseParser;
 /// The parsers of paths and selectors call themselves for each of these, and that of paths takes
 /// several times as long with each.
 const GROUPS_MAX: usize = 8;
-/// Matching a selector calls itself for each combinator.
+/// Matching a selector calls itself for each combinator, and a regular expression takes kilobytes
+/// for each class, and its groups times its length to match.
 const BYTES_MAX: usize = 1000;
+/// Each of these in a path multiplies what it finds.
+const FORKS_MAX: [(&str, usize); 2] = [(",", 12), ("..", 2)];
 
 /// A place in a response.
 #[derive(Debug)]
@@ -47,7 +50,7 @@ impl Look {
             CaptureFrom::Header(name) => Self::Header(name.clone()),
             CaptureFrom::Cookie(name) => Self::Cookie(name.clone()),
             CaptureFrom::JsonPath(path) => {
-                let parsed = JsonPath::parse(shallow(path)?);
+                let parsed = JsonPath::parse(narrow(shallow(path)?)?);
                 let wrong = |error| format!("`{path}` is no path of RFC 9535: {error}");
                 Self::JsonPath(Box::new(parsed.map_err(wrong)?))
             }
@@ -149,7 +152,7 @@ impl Look {
 /// # Errors
 /// What is wrong with it, for the user.
 pub(crate) fn regex(text: &str) -> Result<Regex, String> {
-    Regex::new(text).map_err(|error| {
+    Regex::new(short(text)?).map_err(|error| {
         // The last line says what is wrong, those before it draw where.
         let error = error.to_string();
         let why = error.lines().last().unwrap_or_default();
@@ -160,9 +163,25 @@ pub(crate) fn regex(text: &str) -> Result<Regex, String> {
 /// All are counted, not those in one another: telling which are quoted would be a second parser.
 fn shallow(text: &str) -> Result<&str, String> {
     match text.matches(['(', '?']).count() {
-        0..=GROUPS_MAX if text.len() <= BYTES_MAX => Ok(text),
-        0..=GROUPS_MAX => Err(format!("it has {} bytes, at most {BYTES_MAX} are read", text.len())),
+        0..=GROUPS_MAX => short(text),
         more => Err(format!("it has {more} of `(` and `?`, at most {GROUPS_MAX} are read")),
+    }
+}
+
+fn short(text: &str) -> Result<&str, String> {
+    match text.len() {
+        0..=BYTES_MAX => Ok(text),
+        more => Err(format!("it has {more} bytes, at most {BYTES_MAX} are read")),
+    }
+}
+
+fn narrow(path: &str) -> Result<&str, String> {
+    let counts = FORKS_MAX.map(|(fork, most)| (fork, path.matches(fork).count(), most));
+    match counts.into_iter().find(|(_, count, most)| count > most) {
+        Some((fork, count, most)) => {
+            Err(format!("it has {count} of `{fork}`, at most {most} are read"))
+        }
+        None => Ok(path),
     }
 }
 
@@ -272,6 +291,16 @@ mod tests {
         assert!(path.starts_with("`$a` is no path of RFC 9535: "), "{path}");
         let css = CaptureFrom::Css { selector: "a[".to_owned(), attribute: None };
         assert_eq!(Look::new(&css).unwrap_err(), "`a[` is no CSS selector");
+    }
+
+    #[test]
+    fn what_would_take_gigabytes_is_not_compiled() {
+        let paths = ["[0,0,0,0,0,0,0,0]".repeat(12), "..*".repeat(3)];
+        let paths = paths.map(|path| CaptureFrom::JsonPath(format!("${path}")));
+        let patterns = [r"\w".repeat(600_000), "(a?)".repeat(12_000)].map(CaptureFrom::Regex);
+        for from in paths.iter().chain(&patterns) {
+            assert!(Look::new(from).unwrap_err().contains("at most"));
+        }
     }
 
     #[test]

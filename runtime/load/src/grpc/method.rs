@@ -1,7 +1,7 @@
 //! A method, and its messages from JSON to bytes and back.
 
 use std::borrow::Cow;
-use std::io::Read;
+use std::io::{self, Read, Write};
 
 use flate2::read::{GzDecoder, ZlibDecoder};
 use hyperscale_core::plan::{grpc, nearest};
@@ -11,6 +11,7 @@ use prost_reflect::{
     DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions,
 };
 use serde_json::Value;
+use serde_json::ser::Formatter;
 
 use super::PREFIX;
 use super::fit::{self, HOLE};
@@ -18,6 +19,8 @@ use crate::http::exchange::Exchange;
 use crate::http::failure::Failure;
 use crate::http::response::{Asked, ResponseParser};
 
+/// Messages in one another, of a response that a step looks into.
+const DEPTH_MAX: usize = 64;
 /// The field of a response that says how the call ended.
 const STATUS: &[u8] = b"grpc-status:";
 
@@ -231,11 +234,30 @@ fn json(of: &MessageDescriptor, is_list: bool, frames: &[&[u8]]) -> Result<Vec<u
         }
         let message = DynamicMessage::decode(of.clone(), &*unpacked(frame).map_err(wrong)?);
         let message = message.map_err(|error| wrong(error.to_string()))?;
-        let mut writer = serde_json::Serializer::new(&mut out);
+        let mut writer = serde_json::Serializer::with_formatter(&mut out, Depth(0));
         let written = message.serialize_with_options(&mut writer, &SHOWN);
         written.map_err(|error| wrong(error.to_string()))?;
     }
     Ok(if is_list { [&b"["[..], &out, b"]"].concat() } else { out })
+}
+
+/// Counts the objects that are open. An `Any` is decoded only as it is written, each with a fresh
+/// limit, so nothing else keeps a target from nesting them to the end of the stack.
+struct Depth(usize);
+
+impl Formatter for Depth {
+    fn begin_object<W: ?Sized + Write>(&mut self, writer: &mut W) -> io::Result<()> {
+        self.0 += 1;
+        if self.0 > DEPTH_MAX {
+            return Err(io::Error::other(format!("it is nested more than {DEPTH_MAX} deep")));
+        }
+        writer.write_all(b"{")
+    }
+
+    fn end_object<W: ?Sized + Write>(&mut self, writer: &mut W) -> io::Result<()> {
+        self.0 -= 1;
+        writer.write_all(b"}")
+    }
 }
 
 /// The messages of a body, each with its prefix.
@@ -294,6 +316,24 @@ mod tests {
     use flate2::read::GzEncoder;
 
     use super::*;
+
+    #[test]
+    fn any_in_any_is_read_within_a_bound() {
+        let any = DescriptorPool::global().get_message_by_name("google.protobuf.Any").unwrap();
+        let nested = |depth| {
+            let mut message = DynamicMessage::new(any.clone());
+            for level in 0..depth {
+                let inner = if level == 0 { "Empty" } else { "Any" };
+                let url = format!("type.googleapis.com/google.protobuf.{inner}");
+                let value = prost_reflect::Value::Bytes(message.encode_to_vec().into());
+                message.set_field_by_name("type_url", prost_reflect::Value::String(url));
+                message.set_field_by_name("value", value);
+            }
+            json(&any, false, &[&[&[0; PREFIX][..], &message.encode_to_vec()].concat()])
+        };
+        assert!(nested(3).is_ok());
+        assert!(nested(7_000).unwrap_err().contains("nested more than 64 deep"));
+    }
 
     #[test]
     fn a_compressed_message_is_read_within_a_bound() {
