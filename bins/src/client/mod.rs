@@ -46,6 +46,8 @@ const UPLOADED_PER_SECOND: u64 = 256 << 10;
 const EVENT_BYTES_MAX: usize = 16 << 20;
 /// Gates that may follow each other before an answer.
 const REDIRECTS_MAX: usize = 4;
+/// What a gate of any build says of a route that it does not have.
+const NO_SUCH_PATH: &str = "nothing at /v1/";
 
 /// A client of one or more gates of a cluster.
 #[derive(Clone, Debug)]
@@ -307,6 +309,7 @@ impl Client {
         let mut waits = Waits::new(self.patience);
         // Each is asked once in haste, then with all the time that an answer may take.
         let mut hasty = if self.gates.len() > 1 { self.gates.len() } else { 0 };
+        let mut older = 0;
         loop {
             let within = if hasty > 0 { PROMPT } else { SILENCE_MAX };
             hasty = hasty.saturating_sub(1);
@@ -320,6 +323,15 @@ impl Client {
                     let named = response.headers().get(api::GATES).and_then(|of| of.to_str().ok());
                     self.gates.on_answered(named);
                     return Ok(response);
+                }
+                // During an upgrade only some gates know what is new.
+                Err(Miss::Never(mut failure)) if failure.message.contains(NO_SUCH_PATH) => {
+                    older += 1;
+                    if older >= self.gates.len() {
+                        failure.message += "\nthe gates have an older build than this command";
+                        return Err(failure);
+                    }
+                    self.gates.pass_over();
                 }
                 Err(Miss::Never(failure)) => return Err(failure),
                 Err(Miss::Files(files)) => match self.upload(ask.files, &files).await {

@@ -30,7 +30,6 @@ use crate::failure::Failure;
 use crate::output;
 use crate::service::{self, Service};
 
-const REPLACE_AFTER: Duration = Duration::from_mins(10);
 /// The join token that is printed ends up in logs and histories.
 const JOINS_FOR: Duration = Duration::from_hours(24);
 /// The port of probes, counted from the first.
@@ -198,8 +197,8 @@ async fn found(
     newcomer: Newcomer,
     known: Option<State>,
 ) -> Result<State, Failure> {
-    let replace_after = args.replace_after.map_or(REPLACE_AFTER, |span| span.0);
-    check_replace_after(replace_after).map_err(Failure::invalid)?;
+    let replace_after = args.replace_after.map(|span| span.0);
+    replace_after.map_or(Ok(()), check_replace_after).map_err(Failure::invalid)?;
     let authority = args
         .authority
         .as_deref()

@@ -15,15 +15,10 @@ use crate::output;
 
 pub(super) async fn show(remote: &Remote, finalize: bool, json: bool) -> Result<Exit, Failure> {
     let mut client = client(remote)?;
-    // Only a gate of the new build knows the question, and the first that answers may be older.
-    let upgrade: view::Upgrade = client.read("/v1/upgrade").await.map_err(explained)?;
-    let upgrade = match finalize {
-        true => {
-            client.call(Method::POST, "/v1/upgrade/finalize", None).await?;
-            client.read("/v1/upgrade").await?
-        }
-        false => upgrade,
-    };
+    if finalize {
+        client.call(Method::POST, "/v1/upgrade/finalize", None).await?;
+    }
+    let upgrade: view::Upgrade = client.read("/v1/upgrade").await?;
     if json {
         return output::json(&upgrade).map(|()| Exit::Ok);
     }
@@ -57,20 +52,12 @@ pub(super) async fn settings(
     let mut client = client(remote)?;
     if let Some(silence) = replace_after {
         let settings = view::Settings { replace_after_seconds: silence.as_secs() };
-        client.call(Method::PUT, "/v1/settings", Some(json!(settings))).await.map_err(explained)?;
+        client.call(Method::PUT, "/v1/settings", Some(json!(settings))).await?;
     }
-    let settings: view::Settings = client.read("/v1/settings").await.map_err(explained)?;
+    let settings: view::Settings = client.read("/v1/settings").await?;
     match json {
         true => output::json(&settings)?,
         false => output::line(format_args!("replace-after  {}s", settings.replace_after_seconds))?,
     }
     Ok(Exit::Ok)
-}
-
-fn explained(mut failure: Failure) -> Failure {
-    if failure.message.contains("nothing at /v1/") {
-        failure.message +=
-            "\nthat gate has an older build: upgrade it, or ask another with `--gate`";
-    }
-    failure
 }

@@ -21,6 +21,8 @@ use crate::store::Disk;
 use crate::trust::{Authority, Identity, RoleName, Secret, Subject};
 use crate::{backup, boot, clock, formation};
 
+const REPLACE_AFTER: Duration = Duration::from_mins(10);
+
 /// A machine that has no cluster yet.
 #[derive(Clone, Debug)]
 pub struct Newcomer {
@@ -43,8 +45,8 @@ pub struct Founding {
     pub authority: Authority,
     /// Its first tokens.
     pub tokens: Vec<(Name, Token)>,
-    /// A machine that is silent for so long loses its seats.
-    pub replace_after: Duration,
+    /// A machine that is silent for so long loses its seats; else as in the origin, or by default.
+    pub replace_after: Option<Duration>,
     /// What it goes on from.
     pub origin: Origin,
 }
@@ -72,6 +74,8 @@ impl Newcomer {
         let secret = Secret::draw(authority.pin()?);
         let machine = Machine::new(self.name, self.datacenter, self.address.clone(), false);
         let directory = &mut from.ledger.directory;
+        let before = Some(directory.replace_after).filter(|span| !span.is_zero());
+        let replace_after = replace_after.or(before).unwrap_or(REPLACE_AFTER);
         let founded = directory.founded(from.index, (machine, secret.hash()), replace_after);
         let objected =
             |why| AgentError::Refused { gate: "its gate".to_owned(), why: format!("{why}") };

@@ -113,6 +113,7 @@ fn a_backup_under_load_and_a_last_gate_each_go_on_as_another_cluster() {
     (1..3).for_each(|machine| fleet.start(machine, &join));
     fleet.settled(0, 3);
     fleet.said(0, "policy set --max-vus 500");
+    fleet.said(0, "cluster settings --replace-after 1h");
     let done = fleet.said(0, &format!("submit {}", fleet.plan("done", 1)));
     let requests = counter(&fleet.judged(0, &done, "done", 1), "http_reqs");
     let open = fleet.said(0, &format!("submit {}", fleet.plan("open", 600)));
@@ -142,6 +143,7 @@ fn a_backup_under_load_and_a_last_gate_each_go_on_as_another_cluster() {
         fleet.said(machine, &format!("stats {done}"));
         assert!(fleet.said(machine, &format!("status {open}")).contains("failed"));
         assert!(fleet.said(machine, "policy").contains("500"));
+        assert!(fleet.said(machine, "cluster settings").contains("3600s"));
         let key = format!("next{machine}");
         let next = fleet.said(machine, &format!("submit {}", fleet.plan(&key, 1)));
         assert!(number(&next) > number(&open) + 1_000_000, "{next}");

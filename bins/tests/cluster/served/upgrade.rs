@@ -35,8 +35,12 @@ fn six_machines_are_upgraded_rolled_back_and_upgraded_for_good_under_load() {
     for machine in 0..MACHINES {
         swap(&mut fleet, machine, None, &admin);
         if machine == 0 {
-            assert!(fleet.refused(0, "cluster upgrade --finalize").contains("m5"));
-            assert!(fleet.said(0, "machines").contains("an older build runs on"));
+            let said = fleet.refused(0, "cluster upgrade --finalize");
+            assert!(said.contains("m5"), "{said}");
+            let own = fleet.addr(0, 7400);
+            assert!(
+                fleet.said(0, &format!("machines --gate {own}")).contains("an older build runs on")
+            );
         }
     }
     assert!(fleet.said(0, "cluster upgrade").contains("All read format 13"));
