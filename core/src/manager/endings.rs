@@ -397,7 +397,8 @@ mod tests {
             let ended = |open: &Open<'_>| {
                 let command = open.lost(None, joined);
                 let ManagerCommand::EndRun { ceiling, losses, .. } = command else { panic!() };
-                assert_eq!(losses[0].until, PlanTime::at(duration), "the hole ends at its ceiling");
+                let until = if first < 40 { PlanTime::at(duration) } else { joined };
+                assert_eq!(losses[0].until, until, "the hole lasts while it was permitted items");
                 ceiling
             };
             assert_eq!(ended(&open), 40, "what it may have issued is not issued again");
