@@ -45,13 +45,13 @@ pub(super) async fn perform(args: &Machines) -> Result<Exit, Failure> {
         }
     };
     let path = format!("{PATH}/{}/service", named(name)?);
+    // Afterwards the gate that is asked, or the secret that is shown, may be on its way out.
+    let before: view::Machines = client.read(PATH).await?;
+    let stays = |one: &&view::Machine| one.state != "leaving" && one.name != *name;
     client.call(Method::PUT, &path, Some(json!(view::Wanted { service }))).await?;
     output::line(format_args!("{name} {then}; `hyperscale machines wait` ends when that is done"))?;
-    if service == Service::Leaving {
-        let all: view::Machines = client.read(PATH).await?;
-        if all.machines.iter().filter(|one| one.state != "leaving").count() < 3 {
-            output::note("Fewer than three machines stay: one will carry the cluster alone.");
-        }
+    if service == Service::Leaving && before.machines.iter().filter(stays).count() < 3 {
+        output::note("Fewer than three machines stay: one will carry the cluster alone.");
     }
     Ok(Exit::Ok)
 }

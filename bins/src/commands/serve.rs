@@ -42,8 +42,8 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     let folder = Folder::open(&path).map_err(Failure::invalid)?;
     let known = folder.state()?;
     if args.replace_after.is_some() && !args.new && !args.recover {
-        let message =
-            "in a cluster that there is: `hyperscale cluster settings --replace-after TIME`";
+        let message = "--replace-after goes with --new or --recover. To change it later: \
+            `hyperscale cluster settings --replace-after TIME`";
         return Err(Failure::new(Exit::Usage, message));
     }
     refuse_mismatch(args, &path, known.as_ref())?;
