@@ -8,6 +8,7 @@ use std::future::Future;
 use std::path::PathBuf;
 
 use hyperscale_core::input::Input;
+use hyperscale_runtime::child::Program;
 use hyperscale_runtime::config::{self, Common, NodeFile};
 use hyperscale_runtime::monitor::Monitor;
 use hyperscale_runtime::node::{self, NodeError, Running};
@@ -39,12 +40,14 @@ pub(crate) struct Launch {
     /// What that said at the start.
     pub(crate) common: Common,
     pub(crate) monitor: Monitor,
+    pub(crate) program: Program,
     service: Service,
 }
 
 /// Runs a node until it has drained.
 pub(crate) async fn serve<F, R>(
     args: &Node,
+    program: Program,
     run: impl FnOnce(F, Launch) -> R,
 ) -> Result<Exit, Failure>
 where
@@ -58,7 +61,7 @@ where
     }
     let (common, monitor) = (file.common().map_err(Failure::invalid)?, Monitor::default());
     let service = Service::start(&monitor, common.monitor).await?;
-    run(file, Launch { config: args.config.clone(), common, monitor, service }).await?;
+    run(file, Launch { config: args.config.clone(), common, monitor, program, service }).await?;
     tracing::info!("drained");
     Ok(Exit::Ok)
 }

@@ -106,6 +106,7 @@ mod tests {
             result: PartResult {
                 cancelled: false,
                 workers_lost: lost,
+                overrun: None,
                 workers: 1,
                 workflows: Default::default(),
             },

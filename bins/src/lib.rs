@@ -5,6 +5,7 @@
 //! default. Of a plan, only the options that `run` and `submit` name are overridden.
 
 mod args;
+mod child;
 mod client;
 mod closing;
 mod commands;
@@ -36,6 +37,9 @@ use log::Requests;
 /// Runs the command that the process's arguments ask for.
 pub fn main() -> ExitCode {
     let words: Vec<_> = std::env::args_os().map(|of| of.to_string_lossy().into_owned()).collect();
+    if let Some(child) = child::Child::among(&words) {
+        return ended(runtime().map(|runtime| child.run(&runtime)));
+    }
     if let Some(message) = commands::bench::misread(&words) {
         return ended(Err(Failure::new(Exit::Usage, message)));
     }
@@ -54,9 +58,11 @@ pub fn main() -> ExitCode {
         Command::Run(run) => run.http_debug.map(Requests::Beside),
         _ => None,
     };
-    let queued = log::init(cli.log_format, is_node, requests, color && io::stderr().is_terminal());
-    let outcome =
-        runtime().and_then(|runtime| runtime.block_on(commands::perform(&cli.command, color)));
+    let colors_log = color && io::stderr().is_terminal();
+    let queued = log::init(cli.log_format, is_node, requests, colors_log);
+    let program = child::program(cli.log_format, colors_log);
+    let outcome = runtime()
+        .and_then(|runtime| runtime.block_on(commands::perform(&cli.command, color, program)));
     drop(queued);
     ended(outcome)
 }

@@ -34,7 +34,8 @@ pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failu
     let config = file.checked().map_err(Failure::invalid)?;
     let (cluster, seat) = (launch.common.subject.cluster, Seat::new(config.node));
     let memory_max = file.admission.memory_max_mb.map(|mb| mb.saturating_mul(1 << 20));
-    let options = Options { sampling: Some(Sampling { memory_max }), ..options(&launch)? };
+    let sampling = Some(memory_max.map_or(Sampling::Shared, Sampling::Own));
+    let options = Options { sampling, ..options(&launch)? };
     let root = file.tls.as_ref().and_then(|tls| tls.root_token.as_deref()).map(config::token);
     let root = root.transpose().map_err(Failure::invalid)?.map(|token| token.hash());
     let started = node::start_gate(seat, cluster, config, &file.state_dir, &options);
@@ -43,6 +44,7 @@ pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failu
         guard: options.identity.map(|identity| Guard { identity, root, authority: None }),
         hosts: launch.common.hosts.clone(),
         monitor: launch.monitor.clone(),
+        checker: Some(launch.program.clone()),
         ..Site::among(file.apis())
     };
     let (others, (stop, stopped)) = (site.others.clone(), oneshot::channel::<()>());

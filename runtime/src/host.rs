@@ -7,6 +7,9 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
 
 pub use crate::load::http::failure::descriptors;
 
@@ -58,6 +61,17 @@ pub fn name() -> String {
     all.nodename().to_string_lossy().split('.').next().unwrap_or_default().to_owned()
 }
 
+/// The memory of a process in bytes; 0 where the system does not tell.
+pub(crate) fn resident(process: u32) -> u64 {
+    bytes_of(Path::new(&format!("/proc/{process}/status")), "VmRSS:").unwrap_or(0)
+}
+
+/// The processor time that this process has taken.
+pub(crate) fn cpu_time() -> Duration {
+    let used = clock_gettime(ClockId::ProcessCPUTime);
+    Duration::new(used.tv_sec as u64, used.tv_nsec as u32)
+}
+
 /// An address of this machine other than loopback, for where it has no default route.
 pub fn address() -> Option<Ipv4Addr> {
     // Each of its own is a leaf with this line below it.
@@ -91,6 +105,11 @@ impl Host {
         }
     }
 
+    /// Bytes of memory that may be used, where that can be known.
+    pub fn memory(&self) -> Option<u64> {
+        self.allowance().memory.or_else(|| self.meminfo("MemTotal:"))
+    }
+
     /// Memory in use, thousandths of what may be used; 0 where it cannot be known.
     pub fn memory_permille(&self) -> u16 {
         let groups = self.groups();
@@ -121,10 +140,7 @@ impl Host {
     }
 
     fn meminfo(&self, field: &str) -> Option<u64> {
-        let text = fs::read_to_string(self.proc.join("meminfo")).ok()?;
-        let line = text.lines().find_map(|line| line.strip_prefix(field))?;
-        let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-        Some(kib * 1024)
+        bytes_of(&self.proc.join("meminfo"), field)
     }
 
     fn groups(&self) -> Groups {
@@ -160,6 +176,14 @@ fn upwards(root: &Path, path: &str) -> Vec<PathBuf> {
 
 fn least<T: Ord>(dirs: &[PathBuf], read: impl Fn(&Path) -> Option<T>) -> Option<T> {
     dirs.iter().filter_map(|dir| read(dir)).min()
+}
+
+/// What a line of a file of `/proc` names.
+fn bytes_of(file: &Path, field: &str) -> Option<u64> {
+    let text = fs::read_to_string(file).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(field))?;
+    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib * 1024)
 }
 
 fn number(dir: &Path, file: &str) -> Option<u64> {
@@ -304,6 +328,7 @@ mod tests {
     fn this_machine_says_something_sensible() {
         let host = Host::default();
         assert!(host.allowance().cores >= 1);
+        assert!((1 << 20..host.memory().unwrap()).contains(&resident(std::process::id())));
         assert!((1..=1000).contains(&host.memory_permille()));
     }
 }

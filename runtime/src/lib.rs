@@ -4,6 +4,7 @@ pub mod agent;
 pub mod api;
 pub mod backup;
 pub mod calls;
+pub mod child;
 pub mod compare;
 pub mod config;
 pub mod discovery;

@@ -26,6 +26,7 @@ use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
+pub use crate::driver::sampler::Sampling;
 use crate::driver::{Driver, DriverError, End, EngineOrder, Pulse, World, sampler};
 use crate::events::EventLog;
 use crate::files::{Keeper, Shelf};
@@ -112,13 +113,6 @@ pub struct Options {
     pub identity: Option<Identity>,
     /// Its folder has been given its first record, so an empty one is a lost one.
     pub is_formed: bool,
-}
-
-/// What a node's measurements are compared with.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Sampling {
-    /// Bytes that the process may use; without it, what its control group or the machine has.
-    pub memory_max: Option<u64>,
 }
 
 /// So long before the time of a node that drains is up it ends what it still has.
@@ -229,7 +223,7 @@ impl<'a> Start<'a> {
         let node = Node::<R>::recover(self.node, config, self.boot, disk.recovered)?;
         let Seat { inbox, peers, inputs } = seat;
         if let Some(sampling) = self.options.sampling {
-            sampler::start(&inbox, peers.clone(), sampling.memory_max);
+            sampler::start(&inbox, peers.clone(), sampling);
         }
         let driver = Driver::new(node, world, disk.journal, inputs);
         let events = self.options.event_log.as_ref().map(|log| log.of(self.node));
@@ -312,8 +306,10 @@ pub fn start_worker(
         Disk { id: DiskId::new(0), recovered: Recovered::default(), journal: Journal::none() };
     let engine = engine(seat.inbox.clone())
         .map_err(|error| NodeError::Io { what: "the load engine", error })?;
-    // The task ends with the node's queue.
-    sampler::start(&seat.inbox, seat.peers.clone(), None);
+    // No worker goes without: its guard keeps the machine from running out of memory.
+    if options.sampling.is_none() {
+        sampler::start(&seat.inbox, seat.peers.clone(), Sampling::Shared);
+    }
     let shelf = options.files.clone().unwrap_or_default();
     let mut world = Outside::new(&seat, shelf)?;
     world.engine = Some(engine);

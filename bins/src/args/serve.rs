@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
 use hyperscale_core::directory::Name;
-use hyperscale_core::plan::raw::RawDuration;
+use hyperscale_core::plan::raw::{RawDuration, RawSize};
 use hyperscale_runtime::api::machines::checked_name;
 use hyperscale_runtime::load::sources::Sources;
 
@@ -50,6 +50,10 @@ pub(crate) struct Serve {
     #[arg(long, env = "HYPERSCALE_CORES", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=512))]
     pub(crate) cores: Option<u16>,
+    /// Its worker, a process of its own, is killed and started anew when it takes more
+    /// [default: all memory less an eighth or 512MiB]
+    #[arg(long, env = "HYPERSCALE_WORKER_MEMORY", value_name = "SIZE", value_parser = memory)]
+    pub(crate) worker_memory: Option<u64>,
     /// Addresses of this machine that VUs come from in turn: 10.0.0.2-10.0.0.9,10.0.1.0/28
     #[arg(long, value_name = "LIST")]
     pub(crate) local_ips: Option<Sources>,
@@ -96,4 +100,11 @@ pub(crate) enum Roles {
     All,
     /// Only ever a worker: it never has the cluster's key or ledger
     Worker,
+}
+
+fn memory(text: &str) -> Result<u64, String> {
+    match text.parse()? {
+        RawSize(bytes) if bytes >= 128 << 20 => Ok(bytes),
+        RawSize(bytes) => Err(format!("{bytes} bytes are too few: a worker needs 128MiB")),
+    }
 }

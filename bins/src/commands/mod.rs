@@ -18,6 +18,8 @@ mod settings;
 mod upgrade;
 mod windows;
 
+use hyperscale_runtime::child::Program;
+
 use crate::args::{About, Command, ConfigAction, DebugAction, SummaryMode};
 use crate::closing::Closing;
 use crate::exit::Exit;
@@ -27,7 +29,11 @@ use crate::plan_file::PlanFile;
 use crate::{daemon, nodes, output};
 
 /// Does what the command line asks for.
-pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Failure> {
+pub(crate) async fn perform(
+    command: &Command,
+    color: bool,
+    program: Program,
+) -> Result<Exit, Failure> {
     match command {
         Command::Bench(args) if args.plan => {
             bench::plan_file(args)?;
@@ -73,7 +79,7 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
         Command::Explain(args) | Command::Job { about: About::Explain(args) } => {
             explain::explain(&args.remote, &args.job, args.json).await
         }
-        Command::Serve(args) => serve::serve(args).await,
+        Command::Serve(args) => serve::serve(args, program).await,
         Command::Machines(args) => machines::perform(args).await,
         Command::Token { action, remote } => access::token(remote, action).await,
         Command::Policy { action, remote } => access::policy(remote, action.as_ref()).await,
@@ -86,9 +92,9 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
             cluster::perform(action, remote, *json).await
         }
         Command::Cluster { action: None, json, remote } => remote::cluster(remote, *json).await,
-        Command::Gate(args) => daemon::serve(args, nodes::run_gate).await,
-        Command::Manager(args) => daemon::serve(args, nodes::run_manager).await,
-        Command::Worker(args) => daemon::serve(args, nodes::run_worker).await,
+        Command::Gate(args) => daemon::serve(args, program, nodes::run_gate).await,
+        Command::Manager(args) => daemon::serve(args, program, nodes::run_manager).await,
+        Command::Worker(args) => daemon::serve(args, program, nodes::run_worker).await,
         Command::Schema => output::json(&hyperscale_core::plan::raw::schema()).map(|()| Exit::Ok),
         Command::Completions { shell } => scaffold::completions(*shell),
         Command::Man { folder } => scaffold::manual(folder),

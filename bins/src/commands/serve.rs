@@ -17,6 +17,7 @@ use hyperscale_core::format::Format;
 use hyperscale_core::time::WallTime;
 use hyperscale_runtime::agent::{Agent, End, Folder, Founding, Newcomer, Origin, State, Work};
 use hyperscale_runtime::api::machines::{check, check_replace_after, checked_name};
+use hyperscale_runtime::child::Program;
 use hyperscale_runtime::config::{self, available_cores};
 use hyperscale_runtime::monitor::Monitor;
 use hyperscale_runtime::trust::{Authority, Secret};
@@ -32,10 +33,12 @@ use crate::service::{self, Service};
 
 /// The join token that is printed ends up in logs and histories.
 const JOINS_FOR: Duration = Duration::from_hours(24);
+/// An eighth of the memory is not the worker's, and at least so much, or else half.
+const RESERVED_BYTES: u64 = 512 << 20;
 /// The port of probes, counted from the first.
 pub(super) const PROBES: u16 = 3;
 
-pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
+pub(super) async fn serve(args: &Serve, program: Program) -> Result<Exit, Failure> {
     let path = args.state_dir.clone().or_else(client::state_dir);
     let path =
         path.ok_or_else(|| Failure::new(Exit::Usage, "there is no home folder: say --state-dir"))?;
@@ -76,9 +79,7 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     if args.no_start {
         return Ok(Exit::Ok);
     }
-    let (cores, sources) = (args.cores.unwrap_or_else(available_cores), args.local_ips.clone());
-    let work = Work { cores, sources: sources.unwrap_or_default(), is_ephemeral: args.ephemeral };
-    let agent = Agent::new(folder, state, work, monitor);
+    let agent = Agent::new(folder, state, work(args), monitor, program);
     let mut running = std::pin::pin!(agent.run(service.stopped()));
     loop {
         tokio::select! {
@@ -92,6 +93,16 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
                 tracing::info!("SIGHUP: peers and certificates are kept new without it");
             }
         }
+    }
+}
+
+fn work(args: &Serve) -> Work {
+    let left = |all: u64| all - (all / 8).max(RESERVED_BYTES).min(all / 2);
+    Work {
+        cores: args.cores.unwrap_or_else(available_cores),
+        memory: args.worker_memory.or_else(|| host::Host::default().memory().map(left)),
+        sources: args.local_ips.clone().unwrap_or_default(),
+        is_ephemeral: args.ephemeral,
     }
 }
 

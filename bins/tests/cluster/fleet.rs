@@ -88,14 +88,33 @@ impl Fleet {
     }
 
     pub(crate) fn kill(&mut self, machine: u16) {
+        // One that is frozen would not notice that its parent has ended.
+        if self.processes.contains_key(&machine) {
+            for child in self.children(machine) {
+                let _ = kill_process(child, Signal::Cont);
+            }
+        }
         if let Some(mut child) = self.processes.remove(&machine) {
             let _ = child.kill();
             child.wait().unwrap();
         }
     }
 
+    /// To all its processes, as a terminal or systemd does it.
     pub(crate) fn signal(&self, machine: u16, signal: Signal) {
+        for child in self.children(machine) {
+            let _ = kill_process(child, signal);
+        }
         kill_process(Pid::from_child(&self.processes[&machine]), signal).unwrap();
+    }
+
+    /// The processes that it has started.
+    pub(crate) fn children(&self, machine: u16) -> Vec<Pid> {
+        let parent = format!("\nPPid:\t{}\n", self.processes[&machine].id());
+        let all = fs::read_dir("/proc").unwrap().flatten().filter(|process| {
+            fs::read_to_string(process.path().join("status")).is_ok_and(|of| of.contains(&parent))
+        });
+        all.filter_map(|of| Pid::from_raw(of.file_name().to_str()?.parse().ok()?)).collect()
     }
 
     /// Its exit code, once it has ended.

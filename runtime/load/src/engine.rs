@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -33,6 +34,9 @@ use crate::run::execute;
 use crate::run::room::Room;
 use crate::shelf::Shelf;
 use crate::sources::Sources;
+
+/// So often a thread that is not stuck counts a turn.
+const TURN_EVERY: Duration = Duration::from_secs(1);
 
 /// The load engine of a worker. Dropping it ends every run without a report.
 #[derive(Debug)]
@@ -57,6 +61,7 @@ struct Core {
 struct LoadThread {
     starts: Option<mpsc::Sender<Start>>,
     thread: Option<JoinHandle<()>>,
+    turns: Arc<AtomicU64>,
 }
 
 /// The newest orders for a run.
@@ -125,6 +130,13 @@ impl Engine {
         self.room = Room::measure(sources.count());
         self.sources = Arc::new(sources);
         self
+    }
+
+    /// A count for each thread. It grows every second, unless one response has kept the thread
+    /// from all its runs.
+    pub fn turns(&self) -> Vec<Arc<AtomicU64>> {
+        let threads = self.cores.iter().flat_map(|core| [&core.open_loops, &core.closed_loops]);
+        threads.map(|thread| thread.turns.clone()).collect()
     }
 
     /// Carries out an order; never blocks. A permit or a stop for a run that ended is ignored: its
@@ -214,10 +226,18 @@ impl LoadThread {
     fn start(name: String, events: mpsc::Sender<Input>) -> io::Result<Self> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let (starts, received) = mpsc::channel(RUNS_PER_WORKER_MAX);
+        let turns = Arc::new(AtomicU64::new(0));
+        let counted = turns.clone();
+        runtime.spawn(async move {
+            loop {
+                tokio::time::sleep(TURN_EVERY).await;
+                counted.fetch_add(1, Ordering::Relaxed);
+            }
+        });
         let thread = std::thread::Builder::new()
             .name(name)
             .spawn(move || serve(runtime, received, &events))?;
-        Ok(Self { starts: Some(starts), thread: Some(thread) })
+        Ok(Self { starts: Some(starts), thread: Some(thread), turns })
     }
 }
 

@@ -4,11 +4,13 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::str::FromStr;
 
+use serde::{Deserialize, Serialize};
+
 /// More would only say that a mask is wrong.
 const MOST: u128 = 1 << 16;
 
 /// At least one address, or none where the machine chooses.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sources(Vec<IpAddr>);
 
 impl FromStr for Sources {

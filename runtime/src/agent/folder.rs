@@ -122,6 +122,10 @@ impl State {
         self.roster.machines.get(&self.machine)
     }
 
+    pub(super) fn datacenter(&self) -> &str {
+        self.own().map_or("", |own| &own.datacenter)
+    }
+
     /// The URLs of the gates' API, as this machine reaches them; its own first.
     pub fn gates(&self) -> Vec<String> {
         let mut gates: Vec<_> = self.roster.pool(Tier::Gates, "").collect();

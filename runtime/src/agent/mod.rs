@@ -2,7 +2,8 @@
 //!
 //! In: the roster, from whichever gate has the newest (`liaison`). Out: nodes that are started,
 //! told of their peers, drained and removed (`tenure`), and a check-in every second. The machine's
-//! folder has the last roster and its certificates, so it starts while no gate answers.
+//! folder has the last roster and its certificates, so it starts while no gate answers. The worker
+//! has a process of its own (`supervisor`, `worker`).
 //!
 //! | the roster says | gate, manager | worker |
 //! |---|---|---|
@@ -18,10 +19,14 @@ mod folder;
 mod founding;
 mod gates;
 mod liaison;
+mod posting;
+mod supervisor;
 mod tenure;
+mod worker;
 
 pub use folder::{Folder, State};
 pub use founding::{Founding, Newcomer, Origin};
+pub use worker::work;
 
 use std::future::Future;
 use std::io;
@@ -29,8 +34,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use hyperscale_core::ids::ClusterId;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+use crate::child::Program;
 use crate::load::sources::Sources;
 use crate::monitor::Monitor;
 use crate::node::NodeError;
@@ -46,13 +53,16 @@ pub struct Agent {
     stage: watch::Sender<Stage>,
     monitor: Monitor,
     work: Work,
+    program: Program,
 }
 
 /// How its worker makes load.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Work {
     /// On so many cores.
     pub cores: u16,
+    /// With so many bytes: it ends runs before it has them, and is killed when it has more.
+    pub memory: Option<u64>,
     /// From these addresses.
     pub sources: Sources,
     /// When it is stopped it leaves the cluster, and does not come back.
@@ -114,15 +124,21 @@ enum Stage {
 
 impl Agent {
     /// The machine that a folder has.
-    pub fn new(folder: Folder, state: State, work: Work, monitor: Monitor) -> Self {
+    pub fn new(
+        folder: Folder,
+        state: State,
+        work: Work,
+        monitor: Monitor,
+        program: Program,
+    ) -> Self {
         let (state, stage) = (watch::Sender::new(state), watch::Sender::new(Stage::Serving));
-        Self { folder: Arc::new(folder), state, stage, monitor, work }
+        Self { folder: Arc::new(folder), state, stage, monitor, work, program }
     }
 
     /// Runs until it has drained after `stop`, or is removed.
     ///
     /// # Errors
-    /// A node does not start or has failed; the others are ended, as by a crash.
+    /// Its gate or manager does not start or has failed; the others are ended, as by a crash.
     pub async fn run(&self, stop: impl Future<Output = ()>) -> Result<End, AgentError> {
         let mut liaison = Liaison::new(self)?;
         let worker = async {

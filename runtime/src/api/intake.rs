@@ -16,8 +16,9 @@ use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
+use super::plan::{Checkers, SMALL_BYTES};
 use super::shares::{Share, Shares};
-use super::{Answer, Api, Problem, plan};
+use super::{Answer, Api, Problem};
 
 /// Bytes of a submitted plan's text.
 pub const BODY_BYTES_MAX: usize = 2 * PLAN_BYTES_MAX;
@@ -26,16 +27,14 @@ const JSON_BYTES_MAX: usize = 64 << 10;
 /// A body has so long, and a second more for so many bytes that come of it.
 const BODY_WITHIN: Duration = Duration::from_secs(5);
 const BODY_BYTES_PER_SECOND: f64 = 32_768.0;
-/// Checking a plan takes some forty times its text in memory. Larger ones than this take turns,
-/// and keep none of the others waiting.
-const SMALL_BYTES: usize = 64 << 10;
 
 #[derive(Debug)]
 pub(super) struct Intake {
     bytes: Shares,
-    small: Arc<Semaphore>,
-    large: Arc<Semaphore>,
-    /// A check cannot be broken off, so no client has more than half of the places for small ones.
+    small: Semaphore,
+    large: Semaphore,
+    checkers: Checkers,
+    /// No client has more than half of the places for small ones.
     checking: Mutex<HashMap<String, Arc<Semaphore>>>,
     pub(super) uploads: Shares,
     pub(super) watchers: Shares,
@@ -55,8 +54,9 @@ impl Default for Intake {
     fn default() -> Self {
         Self {
             bytes: Shares::new(16 * BODY_BYTES_MAX, 4 * BODY_BYTES_MAX),
-            small: Arc::new(Semaphore::new(4)),
-            large: Arc::new(Semaphore::new(1)),
+            small: Semaphore::new(4),
+            large: Semaphore::new(1),
+            checkers: Checkers::default(),
             checking: Mutex::default(),
             uploads: Shares::new(16, 4),
             watchers: Shares::new(256, 64),
@@ -94,17 +94,13 @@ impl Api {
         if length(headers) > BODY_BYTES_MAX as u64 {
             return Err(too_large(BODY_BYTES_MAX));
         }
-        let (bytes, share) = self.read(body, BODY_BYTES_MAX).await?;
+        let (bytes, _share) = self.read(body, BODY_BYTES_MAX).await?;
         let text = String::from_utf8(bytes);
         let text = text.map_err(|_| Problem::bad_request("the plan is not UTF-8 text"))?;
         let lane = if text.len() > SMALL_BYTES { &self.intake.large } else { &self.intake.small };
-        let own = self.intake.places_of(&self.caller.name).acquire_owned().await;
-        let turn = lane.clone().acquire_owned().await;
-        let checked = tokio::task::spawn_blocking(move || {
-            let _held = (own, turn, share);
-            plan::checked(&text)
-        });
-        checked.await.map_err(|_| Problem::unexpected())?
+        let _own = self.intake.places_of(&self.caller.name).acquire_owned().await;
+        let _turn = lane.acquire().await;
+        self.intake.checkers.check(self.site.checker.as_ref(), text).await
     }
 
     /// What a body says in JSON.

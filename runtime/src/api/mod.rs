@@ -44,6 +44,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use crate::calls::Gate;
+use crate::child::Program;
 use crate::door::Caps;
 use crate::monitor::Monitor;
 use crate::trust::{Authority, Identity};
@@ -52,6 +53,7 @@ use caller::Caller;
 pub use caller::TENANT;
 pub use intake::BODY_BYTES_MAX;
 use intake::Intake;
+pub use plan::check_plans;
 pub use probes::serve_probes;
 pub use problem::Problem;
 
@@ -85,6 +87,8 @@ pub struct Site {
     pub hosts: Vec<String>,
     /// The nodes of its process.
     pub monitor: Monitor,
+    /// What checks plans. Without it this process does, and a plan can end it.
+    pub checker: Option<Program>,
 }
 
 /// What secures an API.

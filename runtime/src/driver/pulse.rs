@@ -66,6 +66,11 @@ impl Pulse {
 }
 
 impl Reading {
+    /// When it was taken.
+    pub(crate) const fn at(&self) -> Instant {
+        self.at
+    }
+
     /// Whether the node's task has stopped turning.
     pub fn hangs(&self) -> bool {
         clock::now().since(self.at) > HANGS_AFTER

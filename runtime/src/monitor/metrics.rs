@@ -1,9 +1,9 @@
 //! Every series of `/metrics`. Those of a node have the labels `role` and `node`.
 
 use std::fmt;
-use std::time::SystemTime;
 
 use hyperscale_core::flow::Class;
+use hyperscale_core::ids::NodeId;
 use hyperscale_core::stat::Stat;
 use hyperscale_core::vitals::GroupVitals;
 use prometheus_client::collector::Collector;
@@ -12,9 +12,9 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
-use super::Watched;
-use crate::driver::{Pulse, Reading};
-use crate::transport::{Cause, Endpoint};
+use super::{Sight, Source, Watched};
+use crate::driver::Pulse;
+use crate::transport::Cause;
 
 type Labels = Vec<(&'static str, String)>;
 type Series = (Labels, Box<dyn EncodeMetric>);
@@ -22,15 +22,13 @@ type Series = (Labels, Box<dyn EncodeMetric>);
 type Gauge = (&'static str, &'static str, fn(&Seen<'_>) -> Option<f64>);
 
 const GAUGES: [Gauge; 11] = [
-    ("ready", "1 unless the node is in trouble.", |of| flag(of.reading.vitals.trouble.is_none())),
+    ("ready", "1 unless the node is in trouble.", |of| flag(of.sight.vitals.trouble.is_none())),
     ("work", "Live jobs of gates, parts of managers, runs of a worker.", |of| {
-        Some(of.reading.vitals.work as f64)
+        Some(of.sight.vitals.work as f64)
     }),
-    ("inbox_depth", "Inputs that wait for the node.", |of| {
-        Some((of.me.inbox.max_capacity() - of.me.inbox.capacity()) as f64)
-    }),
-    ("hold_depth", "Effects that wait for its disk.", |of| Some(of.reading.held as f64)),
-    ("peers_connected", "Nodes that it has a link to.", |of| Some(of.me.peers.reached() as f64)),
+    ("inbox_depth", "Inputs that wait for the node.", |of| Some(of.sight.queued as f64)),
+    ("hold_depth", "Effects that wait for its disk.", |of| Some(of.sight.held as f64)),
+    ("peers_connected", "Nodes that it has a link to.", |of| Some(of.sight.reached as f64)),
     ("group_leader", "1 while it leads its group.", |of| flag(of.group()?.leads)),
     ("group_term", "Its term.", |of| Some(of.group()?.term.get() as f64)),
     ("group_committed_index", "Its last committed entry.", |of| {
@@ -40,19 +38,18 @@ const GAUGES: [Gauge; 11] = [
         Some(of.group()?.members.iter().filter(|(_, votes)| *votes).count() as f64)
     }),
     ("lease_margin_seconds", "Until the first confirmation of a worker's runs ends.", |of| {
-        Some(of.reading.vitals.lease_margin?.as_secs_f64())
+        Some(of.sight.vitals.lease_margin?.as_secs_f64())
     }),
     ("certificate_expiry_timestamp_seconds", "When its certificate ends.", |of| {
-        let ends = of.me.identity.as_ref()?.expires()?;
-        Some(ends.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs_f64())
+        Some(of.sight.expires?.as_secs_f64())
     }),
 ];
 
 /// One node at one instant.
 struct Seen<'a> {
-    me: &'a Endpoint,
-    pulse: &'a Pulse,
-    reading: Reading,
+    node: NodeId,
+    source: &'a Source,
+    sight: Sight,
 }
 
 pub(super) fn text(watched: Watched) -> String {
@@ -65,8 +62,11 @@ pub(super) fn text(watched: Watched) -> String {
 
 impl Collector for Watched {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let nodes =
-            self.nodes.values().map(|(me, pulse)| Seen { me, pulse, reading: pulse.reading() });
+        let nodes = self.nodes.iter().map(|(node, source)| Seen {
+            node: *node,
+            source,
+            sight: source.sight(),
+        });
         let nodes: Vec<_> = nodes.collect();
         let out = &mut encoder;
         let version = vec![("version", env!("CARGO_PKG_VERSION").to_owned())];
@@ -88,6 +88,13 @@ impl Collector for Watched {
             "Machines that this gate does not hear.",
             Vec::from_iter(silent),
         )?;
+        let lost = self.workers_lost.map(|lost| (Labels::new(), count(lost)));
+        family(
+            out,
+            "worker_restarts",
+            "Processes of its worker that were lost.",
+            Vec::from_iter(lost),
+        )?;
 
         let mut of_nodes = |name: &str, help, series: &dyn Fn(&Seen<'_>) -> Vec<Series>| {
             family(out, name, help, nodes.iter().flat_map(series).collect())
@@ -96,24 +103,26 @@ impl Collector for Watched {
             of_nodes(name, help, &|of| Vec::from_iter(value(of).map(|is| of.plain(gauge(is)))))?;
         }
         of_nodes("trouble", "1 for what keeps a node from being ready.", &|of| {
-            Vec::from_iter(of.reading.vitals.trouble.map(|why| of.by("reason", why, gauge(1.0))))
+            Vec::from_iter(of.sight.vitals.trouble.map(|why| of.by("reason", why, gauge(1.0))))
         })?;
         of_nodes("messages_dropped", "Messages for which there was no link or no room.", &|of| {
-            let all = Class::ALL.into_iter().zip(of.me.peers.dropped());
+            let all = Class::ALL.into_iter().zip(of.sight.dropped);
             all.map(|(class, n)| of.by("class", class, count(n))).collect()
         })?;
         of_nodes("peers_refused", "Connections of peers that were turned away.", &|of| {
-            let all = Cause::ALL.into_iter().zip(of.me.peers.refused());
+            let all = Cause::ALL.into_iter().zip(of.sight.refused);
             all.map(|(cause, n)| of.by("reason", cause, count(n))).collect()
         })?;
         of_nodes("fsync_duration_seconds", "Writes to the journal, with their sync.", &|of| {
-            Vec::from_iter(of.group().map(|_| of.plain(Box::new(of.pulse.syncs.clone()))))
+            Vec::from_iter(of.member().map(|pulse| of.plain(Box::new(pulse.syncs.clone()))))
         })?;
         of_nodes("commit_duration_seconds", "From an entry in the log to its commit.", &|of| {
-            Vec::from_iter(of.group().map(|_| of.plain(Box::new(of.pulse.commits.clone()))))
+            Vec::from_iter(of.member().map(|pulse| of.plain(Box::new(pulse.commits.clone()))))
         })?;
-        Stat::ALL.iter().try_for_each(|stat| {
-            let counted = |of: &Seen<'_>| vec![of.plain(count(of.reading.counters.count(*stat)))];
+        Stat::ALL.iter().enumerate().try_for_each(|(place, stat)| {
+            let counted = |of: &Seen<'_>| {
+                Vec::from_iter(of.sight.counters.get(place).map(|n| of.plain(count(*n))))
+            };
             of_nodes(stat.name(), stat.help(), &counted)
         })
     }
@@ -121,12 +130,19 @@ impl Collector for Watched {
 
 impl Seen<'_> {
     fn group(&self) -> Option<&GroupVitals> {
-        self.reading.vitals.group.as_ref()
+        self.sight.vitals.group.as_ref()
+    }
+
+    /// Of a node that has a group.
+    fn member(&self) -> Option<&Pulse> {
+        match self.source {
+            Source::Here(_, pulse) => self.group().map(|_| pulse),
+            Source::Child(_) => None,
+        }
     }
 
     fn plain(&self, metric: Box<dyn EncodeMetric>) -> Series {
-        let hello = &self.me.hello;
-        (vec![("role", hello.role.to_string()), ("node", hello.node.to_string())], metric)
+        (vec![("role", self.source.role().to_string()), ("node", self.node.to_string())], metric)
     }
 
     /// With one more label, whose value is the name of a variant.

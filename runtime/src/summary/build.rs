@@ -21,6 +21,8 @@ use crate::api::stats::JobStats;
 use crate::api::view;
 
 const VERSION: &str = "1.0.0";
+/// Less passes between the end of load and the end of a job whose worker was lost.
+const OVERRUN_MIN: Duration = Duration::from_secs(5);
 
 impl Summary {
     /// The summary of `result`, made at `now`.
@@ -340,11 +342,19 @@ fn cluster(result: &JobResult) -> Cluster {
     Cluster {
         workers: result.result.workers,
         workers_lost: result.result.workers_lost,
+        overrun: overrun(result).map(|by| by.as_secs_f64()),
         coverage: share(covered, planned).or(is_short.then_some(1.0)),
         datacenters: result.parts.iter().map(|row| part(row, is_short)).collect(),
         generator,
         losses,
     }
+}
+
+fn overrun(result: &JobResult) -> Option<Duration> {
+    let took = result.times.ended.since_1970()?.checked_sub(result.times.started.since_1970()?)?;
+    let first = result.result.workflows.iter().map(|workflow| workflow.start).min()?;
+    let over = took.checked_sub(first.saturating_add(result.ran))?;
+    (result.result.workers_lost > 0 && over >= OVERRUN_MIN).then_some(over)
 }
 
 fn part(row: &PartRow, is_short: bool) -> Datacenter {

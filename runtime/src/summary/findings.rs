@@ -79,6 +79,13 @@ impl Summary {
         let reason = Some(&self.reason).filter(|reason| !reason.is_empty());
         let mut all: Vec<_> = reason.map(|why| format!("reason: {why}")).into_iter().collect();
         all.extend(self.saturation());
+        all.extend(self.cluster.overrun.map(|by| {
+            format!(
+                "the job took {by:.0}s longer than its plan time, which stands still while managers \
+                 and workers are all lost: the target may have seen load up to so much later than \
+                 is said here"
+            )
+        }));
         for Workflow { name, status, reason, ended_early, .. } in &self.results.workflows {
             if let Some(why) = ended_early {
                 all.push(format!("{name} ended before its time: {}", why.replace('_', " ")));

@@ -267,6 +267,22 @@ fn several_datacenters_have_a_row_each_and_the_missing_one_its_loss() {
 }
 
 #[test]
+fn time_in_which_plan_time_may_have_stood_still_is_told() {
+    let told = |workers_lost, more| {
+        let mut result = result();
+        let first = result.result.workflows.iter().map(|of| of.start).min().expect("workflows");
+        let took = first + result.ran + Duration::from_secs(more);
+        let at = hyperscale_core::time::WallTime::from_millis;
+        (result.times.started, result.times.ended) =
+            (at(1_000), at(1_000 + took.as_millis() as u64));
+        result.result.workers_lost = workers_lost;
+        Summary::of(&result, UNIX_EPOCH).warnings().concat()
+    };
+    assert!(told(1, 13).contains("took 13s longer than its plan time"));
+    assert!(!(told(1, 4) + &told(0, 13)).contains("plan time"));
+}
+
+#[test]
 fn a_saturated_generator_says_so() {
     let summary = Summary::of(&result(), std::time::UNIX_EPOCH);
     let generator = summary.cluster.generator;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hyperscale_core::discovery::Chooser;
 use hyperscale_core::ids::NodeId;
+use serde::{Deserialize, Serialize};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::greeting::GreetingError;
@@ -47,7 +48,7 @@ async fn serve(stream: TcpStream, pass: Pass, me: Endpoint) {
 }
 
 /// A peer to keep a connection to.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Dial {
     /// Who is expected there.
     pub node: NodeId,

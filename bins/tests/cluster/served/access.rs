@@ -14,7 +14,13 @@ use crate::fleet::{Fleet, LIMIT};
 use crate::harness::{Small, until};
 
 /// Status and body of one request to the gate of machine 0.
-fn call(fleet: &Fleet, token: &str, method: &str, path: &str, body: &Value) -> (u16, String) {
+pub(super) fn call(
+    fleet: &Fleet,
+    token: &str,
+    method: &str,
+    path: &str,
+    body: &Value,
+) -> (u16, String) {
     let own = fs::read_to_string(fleet.folder(0).join("machine.json")).unwrap();
     let own: Secret =
         serde_json::from_str::<Value>(&own).unwrap()["secret"].as_str().unwrap().parse().unwrap();
@@ -23,6 +29,7 @@ fn call(fleet: &Fleet, token: &str, method: &str, path: &str, body: &Value) -> (
     let request = client
         .request(method.to_uppercase().parse::<Method>().unwrap(), url)
         .bearer_auth(token)
+        .header("idempotency-key", "k")
         .json(body);
     fleet.within(async {
         let response = request.send().await.unwrap();

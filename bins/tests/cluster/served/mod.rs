@@ -1,6 +1,7 @@
 //! Clusters of `hyperscale serve`. These tests mostly wait, and may run side by side.
 
 mod access;
+mod contained;
 mod crowds;
 mod hostile;
 mod life;

@@ -3,7 +3,7 @@
 //! by recursion, and writes out the whole name of everything.
 
 use prost_reflect::prost::Message as _;
-use prost_reflect::prost_types::FileDescriptorSet;
+use prost_reflect::prost_types::{DescriptorProto, FileDescriptorSet};
 use prost_reflect::{DynamicMessage, ReflectMessage as _, Value};
 
 /// In all files: the builder walks every path that they make.
@@ -26,7 +26,16 @@ pub(super) fn vet(descriptors: &[u8]) -> Result<(), String> {
             return Err(format!("`{name}` has to come before `{}`, which imports it", file.name()));
         }
     }
-    walk(&set.transcode_to_dynamic(), 0)
+    walk(&set.transcode_to_dynamic(), 0)?;
+    set.file.iter().flat_map(|file| &file.message_type).try_for_each(vet_maps)
+}
+
+fn vet_maps(message: &DescriptorProto) -> Result<(), String> {
+    let has = |number| message.field.iter().any(|field| field.number() == number);
+    if message.options.as_ref().is_some_and(|of| of.map_entry()) && !(has(1) && has(2)) {
+        return Err(format!("`{}` is an entry of a map without key or value", message.name()));
+    }
+    message.nested_type.iter().try_for_each(vet_maps)
 }
 
 fn walk(message: &DynamicMessage, depth: usize) -> Result<(), String> {
@@ -48,7 +57,9 @@ fn walk(message: &DynamicMessage, depth: usize) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use prost_reflect::prost_types::{FileDescriptorProto, FileOptions, UninterpretedOption};
+    use prost_reflect::prost_types::{
+        FileDescriptorProto, FileOptions, MessageOptions, UninterpretedOption,
+    };
 
     use super::*;
 
@@ -57,6 +68,10 @@ mod tests {
         let plain = FileDescriptorProto { name: Some("a".to_owned()), ..Default::default() };
         let vetted = |file| vet(&FileDescriptorSet { file: vec![file] }.encode_to_vec());
         assert_eq!(vetted(plain.clone()), Ok(()));
+        let options = Some(MessageOptions { map_entry: Some(true), ..Default::default() });
+        let message_type = vec![DescriptorProto { options, ..Default::default() }];
+        let empty = FileDescriptorProto { message_type, ..plain.clone() };
+        assert!(vetted(empty).unwrap_err().contains("without key or value"));
         let (mut circle, mut long, mut raw) = (plain.clone(), plain.clone(), plain);
         (circle.dependency, circle.public_dependency) = (vec!["a".to_owned()], vec![0]);
         long.package = Some("a".repeat(1000));
