@@ -48,10 +48,9 @@ pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failu
         ..Site::among(file.apis())
     };
     let (others, (stop, stopped)) = (site.others.clone(), oneshot::channel::<()>());
-    let serving =
-        tokio::spawn(api::serve(service::bind(file.api).await?, gate.clone(), site, async {
-            let _ = stopped.await;
-        }));
+    let (listener, stopped) = (service::bind(file.api).await?, async { drop(stopped.await) });
+    let serving = api::spawn(listener, gate.clone(), site, stopped);
+    let serving = serving.map_err(|error| NodeError::listen(Some(file.api), error))?;
     let on_reload = |file: &GateFile| {
         *others.write().unwrap_or_else(PoisonError::into_inner) = file.apis();
     };

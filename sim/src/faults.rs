@@ -10,7 +10,7 @@ mod shapes;
 mod strangers;
 mod wear;
 
-pub use lies::{FORGED, lies};
+pub use lies::{FORGED, JOBS_AHEAD, lies};
 pub use overload::Slowness;
 pub use schedule::schedule;
 pub use strangers::strange;

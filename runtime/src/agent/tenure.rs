@@ -159,7 +159,8 @@ async fn open_api(
         }
         let _ = stopped.await;
     };
-    Ok((stop, tokio::spawn(api::serve(listener, gate, site, shutdown))))
+    let serving = api::spawn(listener, gate, site, shutdown);
+    Ok((stop, serving.map_err(|error| NodeError::listen(Some(addr), error))?))
 }
 
 /// Has a node go by the roster, until that has its seat no more.

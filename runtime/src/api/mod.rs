@@ -22,6 +22,7 @@ mod probes;
 mod problem;
 mod shares;
 pub mod stats;
+mod threads;
 mod updates;
 pub mod view;
 
@@ -56,6 +57,7 @@ use intake::Intake;
 pub use plan::check_plans;
 pub use probes::serve_probes;
 pub use problem::Problem;
+pub use threads::spawn;
 
 /// The header in which a gate names all gates, between commas, to who has shown a token.
 pub const GATES: &str = "x-hyperscale-gates";

@@ -20,7 +20,7 @@ use crate::ids::HostIx;
 /// The entry that liars name, and that no log has.
 pub const FORGED: LogIndex = LogIndex::new(u64::MAX);
 /// Jobs are numbered by entries: so many of the next are cancelled.
-const JOBS_AHEAD: u64 = 24;
+pub const JOBS_AHEAD: u64 = 24;
 /// A run with so much time left has not completed, by any clock within the bound.
 const TOO_EARLY: Duration = Duration::from_millis(2_100);
 

@@ -1,12 +1,15 @@
 //! clean-slate: when all jobs have ended, per-job state is gone everywhere but in history.
 //!
 //! Watches every node. Holds since when all jobs have ended. Speaks once that is so for longer than
-//! anything may be repeated, and at the end.
+//! anything may be repeated, and at the end: then nothing may be left of jobs that never were, either.
 
+use hyperscale_core::ids::{JobId, PartId};
 use hyperscale_core::invariant::Inv;
 use hyperscale_core::lease::grantor_wait;
+use hyperscale_core::manager::models::{Buried, Tombstone};
 
 use super::{Judgement, Oracle, View, broken};
+use crate::faults::{FORGED, JOBS_AHEAD};
 
 #[derive(Debug, Default)]
 pub(super) struct CleanSlate {
@@ -31,8 +34,24 @@ impl Oracle for CleanSlate {
     fn on_over(&mut self, view: &View<'_>) -> Judgement {
         let is_due = view.script.is_calm() && view.sim_clients.iter().all(|one| one.is_done());
         view.judge(u64::from(is_due));
+        if let Some(job) = barred(view) {
+            return broken(Inv::CleanSlate, format!("a liar's cancel of {job} is kept against it"));
+        }
         if is_due { judge(view) } else { Ok(()) }
     }
+}
+
+/// A job that a datacenter would refuse, since somebody cancelled it before there was one.
+fn barred(view: &View<'_>) -> Option<JobId> {
+    let layout = &view.case.layout;
+    let groups = layout.gates().filter_map(|host| view.gate(host)).map(|gate| gate.group());
+    let group = groups.max_by_key(|group| group.last())?;
+    let forged = Tombstone { fence: group.fence(FORGED), buried: Buried::Expired };
+    (1..=group.last().get() + JOBS_AHEAD).map(JobId::new).find(|job| {
+        let part = PartId { job: *job, part: Default::default() };
+        let mut managers = layout.all_managers().filter_map(|host| view.manager(host));
+        managers.any(|(_, of)| of.ledger().tombstone(forged.fence.group, part) == Some(&forged))
+    })
 }
 
 fn judge(view: &View<'_>) -> Judgement {

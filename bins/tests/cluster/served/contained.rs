@@ -33,7 +33,7 @@ fn poison(fleet: &Fleet, page: String, why: &str) -> String {
         addr
     });
     let plan = format!(
-        "base_url: http://{addr}\nretries: 0\nworkflows: {{w: {{executor: per-vu-iterations, vus: 1, \
+        "base_url: http://{addr}\nworkflows: {{w: {{executor: per-vu-iterations, vus: 1, \
          flow: [{{get: /, capture: {{a: 'css:a'}}}}]}}}}"
     );
     let job = fleet.said(0, &format!("submit {}", fleet.file("poison.yaml", &plan)));
@@ -54,9 +54,10 @@ fn is_unharmed(fleet: &mut Fleet) {
 #[test]
 fn a_page_that_takes_gigabytes_costs_the_worker_alone() {
     let mut fleet = machine();
-    // Every paragraph opens all of them again.
-    let bold: String = (0..3_000).map(|n| format!("<b id={n}>")).collect();
-    let job = poison(&fleet, format!("<p>{bold}{}", "<p>x".repeat(20_000)), "more than 256 MiB");
+    // Every paragraph opens it again.
+    let bold: String = (0..1_000).map(|n| format!(" a{n:04}")).collect();
+    let page = format!("<p><b{bold}>{}", "<p>x".repeat(200_000));
+    let job = poison(&fleet, page, "more than 256 MiB");
     let said = fleet.refused(0, &format!("watch {job} --quiet"));
     assert!(said.contains("1 lost"), "{said}");
     is_unharmed(&mut fleet);

@@ -3,6 +3,7 @@
 mod access;
 mod contained;
 mod crowds;
+mod hoards;
 mod hostile;
 mod life;
 mod upgrade;
