@@ -19,6 +19,8 @@
 //! there surely is room is admitted with its own entry. `accept_within` begins with the offer, so
 //! waiting counts against no job. Does not do: choose the datacenter (`health`).
 
+mod demand;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,13 +30,14 @@ use super::ledger::GateLedger;
 use super::models::{GateCommand, Job, Reachability, Standing};
 use crate::api::Tenant;
 use crate::config::AdmissionConfig;
-use crate::ids::{JobId, LogIndex, PartIx};
+use crate::ids::{JobId, LogIndex};
 use crate::machine::Cx;
 use crate::plan::{Datacenters, Plan};
 use crate::replica::Replica;
 use crate::report::JobStatus;
 use crate::stat::Stat;
 use crate::time::Instant;
+use demand::{Demand, Demands};
 
 /// How long after a part was begun the free room that is known lacks what it took.
 const SETTLED_AFTER: Duration = Duration::from_millis(2_500);
@@ -56,6 +59,7 @@ pub(super) struct Queue {
     blocked: BTreeMap<JobId, Instant>,
     /// When a job was seen to be turned back, by which entry.
     back: BTreeMap<JobId, (LogIndex, Instant)>,
+    demands: Demands,
 }
 
 /// Where a job stands that waits.
@@ -91,6 +95,7 @@ impl Queue {
             begun: BTreeMap::new(),
             blocked: BTreeMap::new(),
             back: BTreeMap::new(),
+            demands: Demands::default(),
         }
     }
 
@@ -146,7 +151,7 @@ impl Queue {
         let job = ledger.job(id).filter(|job| job.status == JobStatus::Queued)?;
         let position = positions(ledger).remove(&id)?;
         let sites = health.standings(now);
-        let reason = self.obstacle(now, ledger, job.plan.as_deref()?, &sites);
+        let reason = self.obstacle(now, ledger, &self.demands.of(id, job)?, &sites);
         Some(Place { position, reason })
     }
 
@@ -169,7 +174,7 @@ impl Queue {
         sites.iter_mut().for_each(|site| site.spoken_for = site.spoken_for.saturating_add(coming));
         // A small job may find room where a larger one that came before waits for more.
         let is_first = ledger.waiting().next().is_none();
-        match room(&sites, plan) {
+        match room(&sites, &Demand::of(plan)) {
             Room::Found if is_first => self.config.jobs_running_max,
             Room::Found | Room::Full => 0,
         }
@@ -197,15 +202,16 @@ impl Queue {
         let mut waited_for = Vec::new();
         while std::mem::take(&mut is_due) {
             for id in self.order(now, ledger, &sites) {
-                let plan = ledger.job(id).and_then(|job| job.plan.as_deref());
-                let Some(plan) = plan.filter(|_| looked.insert(id)) else { continue };
+                let demand = ledger.job(id).and_then(|job| self.demands.of(id, job));
+                let Some(demand) = demand.filter(|_| looked.insert(id)) else { continue };
+                let named = &demand.plan.datacenters;
                 if left == 0 {
                     return turns;
                 }
-                if self.is_held(now, id, plan, &sites) || waited_for.contains(&&plan.datacenters) {
-                    waited_for.push(&plan.datacenters);
+                if self.is_held(now, id, &demand, &sites) || waited_for.contains(&named) {
+                    waited_for.push(named);
                     let kept = sites.iter().filter(|site| site.kept).count();
-                    self.overtaken(cx, id, plan, &mut sites);
+                    self.overtaken(cx, id, &demand, &mut sites);
                     // Whom that holds up, too, takes no turn from the next of its tenant.
                     is_due = sites.iter().filter(|site| site.kept).count() > kept;
                     if is_due {
@@ -213,7 +219,7 @@ impl Queue {
                     }
                     continue;
                 }
-                sites.iter_mut().for_each(|site| site.speak_for(plan, None));
+                sites.iter_mut().for_each(|site| site.speak_for(&demand, None));
                 left = left.saturating_sub(1);
                 self.proposed.insert(id);
                 turns.push(GateCommand::Admit { job: id });
@@ -225,13 +231,13 @@ impl Queue {
     /// The jobs that wait in the order of their turns, given what is left.
     fn order(&self, now: Instant, ledger: &GateLedger, sites: &[Site<'_>]) -> Vec<JobId> {
         order(ledger, |id, job| {
-            let plan = job.plan.as_deref().filter(|_| !self.proposed.contains(&id));
-            plan.is_some_and(|plan| self.is_held(now, id, plan, sites))
+            let demand = self.demands.of(id, job).filter(|_| !self.proposed.contains(&id));
+            demand.is_some_and(|demand| self.is_held(now, id, &demand, sites))
         })
     }
 
-    fn is_held(&self, now: Instant, id: JobId, plan: &Plan, sites: &[Site<'_>]) -> bool {
-        self.is_back(now, id) || room(sites, plan) == Room::Full
+    fn is_held(&self, now: Instant, id: JobId, demand: &Demand<'_>, sites: &[Site<'_>]) -> bool {
+        self.is_back(now, id) || room(sites, demand) == Room::Full
     }
 
     /// Why a job that waits does so, and about how long.
@@ -239,7 +245,7 @@ impl Queue {
         &self,
         now: Instant,
         ledger: &GateLedger,
-        plan: &Plan,
+        demand: &Demand<'_>,
         datacenters: &[Standing],
     ) -> String {
         let running = u32::try_from(ledger.admitted_count()).unwrap_or(u32::MAX);
@@ -247,12 +253,12 @@ impl Queue {
             return format!("{running} jobs run, and no more may at a time");
         }
         let sites = self.sites(now, ledger, datacenters);
-        let full = sites.iter().filter(|site| site.may_take(plan) && site.is_full(plan));
+        let full = sites.iter().filter(|site| site.may_take(demand.plan) && site.is_full(demand));
         let Some(site) = full.min_by_key(|site| site.view.wait.unwrap_or(Duration::MAX)) else {
             let why = "it is exclusive and waits for workers that run nothing else";
-            return if plan.is_exclusive() { why } else { "others go first" }.to_owned();
+            return if demand.plan.is_exclusive() { why } else { "others go first" }.to_owned();
         };
-        let (name, wanted) = (&site.view.name, cores(site.wanted(plan)));
+        let (name, wanted) = (&site.view.name, cores(site.wanted(demand)));
         let free = cores(site.view.free.saturating_sub(site.spoken_for));
         let wait = site.view.wait.filter(|wait| !wait.is_zero());
         let wait = wait.map_or(String::new(), |wait| {
@@ -268,7 +274,13 @@ impl Queue {
         self.begun.is_empty() && self.blocked.is_empty() && self.back.is_empty()
     }
 
-    fn overtaken(&mut self, cx: &mut Cx<'_>, id: JobId, plan: &Plan, sites: &mut [Site<'_>]) {
+    fn overtaken(
+        &mut self,
+        cx: &mut Cx<'_>,
+        id: JobId,
+        demand: &Demand<'_>,
+        sites: &mut [Site<'_>],
+    ) {
         self.blocked.entry(id).or_insert_with(|| {
             cx.count(Stat::JobOvertaken);
             cx.now()
@@ -278,8 +290,8 @@ impl Queue {
             cx.count(Stat::JobAged);
         }
         let is_back = self.is_back(cx.now(), id);
-        for site in sites.iter_mut().filter(|site| site.may_take(plan)) {
-            site.kept |= aged || is_back || site.is_full(plan);
+        for site in sites.iter_mut().filter(|site| site.may_take(demand.plan)) {
+            site.kept |= aged || is_back || site.is_full(demand);
         }
     }
 
@@ -309,6 +321,7 @@ impl Queue {
             }
         }
         self.proposed.retain(live);
+        self.demands.on_looked(ledger);
         for (id, _) in ledger.live().filter(|(_, job)| job.has_begun()) {
             self.begun.entry(id).or_insert(now);
         }
@@ -333,10 +346,10 @@ impl Queue {
                 sites.iter_mut().for_each(|site| site.kept |= site.may_take(plan));
             }
             let takes = job.admitted.is_some() || self.proposed.contains(&id);
-            let Some(plan) = job.plan.as_deref().filter(|_| takes && !settled(&id)) else {
+            let Some(demand) = self.demands.of(id, job).filter(|_| takes && !settled(&id)) else {
                 continue;
             };
-            sites.iter_mut().for_each(|site| site.speak_for(plan, Some(job)));
+            sites.iter_mut().for_each(|site| site.speak_for(&demand, Some(job)));
         }
         sites
     }
@@ -356,36 +369,30 @@ impl Site<'_> {
     }
 
     /// Whether it has room that will be free some time, and too little for this plan now.
-    fn is_full(&self, plan: &Plan) -> bool {
-        self.is_reachable() && self.view.size > 0 && !self.has_room(plan)
+    fn is_full(&self, demand: &Demand<'_>) -> bool {
+        self.is_reachable() && self.view.size > 0 && !self.has_room(demand)
     }
 
-    fn has_room(&self, plan: &Plan) -> bool {
-        let wanted = self.spoken_for.saturating_add(self.wanted(plan));
+    fn has_room(&self, demand: &Demand<'_>) -> bool {
+        let wanted = self.spoken_for.saturating_add(self.wanted(demand));
         self.is_reachable() && !self.kept && wanted <= self.view.free
     }
 
     /// A job takes what it wants, where its parts are or wherever they may go.
-    fn speak_for(&mut self, plan: &Plan, job: Option<&Job>) {
+    fn speak_for(&mut self, demand: &Demand<'_>, job: Option<&Job>) {
         let placed = job.filter(|job| job.parts.iter().all(|part| part.offer.is_some()));
         let here = match placed {
             Some(job) => job.parts.iter().any(|part| part.datacenter == self.view.name),
-            None => self.may_take(plan),
+            None => self.may_take(demand.plan),
         };
         if here {
-            self.spoken_for = self.spoken_for.saturating_add(self.wanted(plan));
+            self.spoken_for = self.spoken_for.saturating_add(self.wanted(demand));
         }
     }
 
-    /// What the workflows of a plan that may run at the same time are expected to take here,
-    /// thousandths of a core; no more than there is.
-    fn wanted(&self, plan: &Plan) -> u32 {
-        let part = match &plan.datacenters {
-            Datacenters::Any(_) => None,
-            Datacenters::Named(sites) => sites.iter().position(|site| site.name == self.view.name),
-        };
-        let part = part.and_then(|part| u16::try_from(part).ok()).unwrap_or(0);
-        plan.peak(PartIx::new(part), |_| true).min(self.view.size).max(1)
+    /// What a job is expected to take here, thousandths of a core; no more than there is.
+    fn wanted(&self, demand: &Demand<'_>) -> u32 {
+        demand.peak_in(&self.view.name).min(self.view.size).max(1)
     }
 }
 
@@ -396,11 +403,11 @@ fn cores(thousandths: u32) -> String {
 }
 
 /// Whether there is room for a plan, or none of what it lacks will be free later.
-fn room(sites: &[Site<'_>], plan: &Plan) -> Room {
-    let may = || sites.iter().filter(|site| site.may_take(plan));
-    let open = may().filter(|site| site.has_room(plan)).count();
-    let full = may().filter(|site| site.is_full(plan)).count();
-    if open < plan.datacenters.count() && full > 0 { Room::Full } else { Room::Found }
+fn room(sites: &[Site<'_>], demand: &Demand<'_>) -> Room {
+    let may = || sites.iter().filter(|site| site.may_take(demand.plan));
+    let open = may().filter(|site| site.has_room(demand)).count();
+    let full = may().filter(|site| site.is_full(demand)).count();
+    if open < demand.plan.datacenters.count() && full > 0 { Room::Full } else { Room::Found }
 }
 
 /// The places of the jobs that wait, from 1.

@@ -41,18 +41,23 @@ impl Plan {
     /// that takes no time did not start.
     pub(crate) fn ends(&self, takes: impl Fn(&Workflow) -> Duration) -> Vec<Duration> {
         let mut ends = vec![Duration::ZERO; self.workflows.len()];
+        let spans: Vec<Duration> = self.workflows.iter().map(takes).collect();
         // One round settles at least one more link of every chain.
         for _ in 0..ends.len() {
-            for (ix, workflow) in self.workflows.iter().enumerate() {
+            let known = ends.clone();
+            for (ix, (workflow, span)) in self.workflows.iter().zip(&spans).enumerate() {
                 let after = workflow.after.iter().filter_map(|a| ends.get(usize::from(a.get())));
                 let before = after.max().copied().unwrap_or_default();
-                let end = match takes(workflow) {
+                let end = match *span {
                     Duration::ZERO => before,
                     takes => before.max(workflow.start_time).saturating_add(takes),
                 };
                 if let Some(slot) = ends.get_mut(ix) {
                     *slot = end;
                 }
+            }
+            if ends == known {
+                break;
             }
         }
         ends

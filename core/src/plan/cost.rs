@@ -50,7 +50,12 @@ impl Workflow {
     pub fn part_cost(&self, part: &PartShare) -> u32 {
         let shards = self.shards(part);
         let shares = shares(&self.executor, part, shards);
-        shares.iter().fold(0, |sum: u32, share| sum.saturating_add(self.cost(share)))
+        // Shards with as many VUs cost the same, and each reckoning walks the flow and the stages.
+        let alike = shares.chunk_by(|one, other| one.vus == other.vus).map(|alike| {
+            let count = u32::try_from(alike.len()).unwrap_or(u32::MAX);
+            alike.first().map_or(0, |share| self.cost(share)).saturating_mul(count)
+        });
+        alike.fold(0, u32::saturating_add)
     }
 }
 

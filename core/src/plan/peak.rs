@@ -66,13 +66,10 @@ impl Plan {
                 *slot = earlier | after;
             }
         }
-        // One round settles at least one more link of every chain.
-        for _ in 0..before.len() {
-            let known = before.clone();
-            for set in &mut before {
-                let members = known.iter().enumerate().filter(|(ix, _)| *set & bit(*ix) != 0);
-                *set = members.fold(*set, |all, (_, more)| all | more);
-            }
+        // Warshall's closure.
+        for via in 0..before.len() {
+            let further = before.get(via).copied().unwrap_or(0);
+            before.iter_mut().filter(|set| **set & bit(via) != 0).for_each(|set| *set |= further);
         }
         let after = |ix: usize| {
             let later = before.iter().enumerate().filter(|(_, set)| **set & bit(ix) != 0);

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::body::{Body, BodyDataStream};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::Response;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use hyperscale_core::ids::NodeId;
@@ -34,8 +35,10 @@ pub(super) struct Intake {
     small: Semaphore,
     large: Semaphore,
     checkers: Checkers,
-    /// No client has more than half of the places for small ones.
-    checking: Mutex<HashMap<String, Arc<Semaphore>>>,
+    /// No client has more than two places of those who check or draw.
+    working: Mutex<HashMap<String, Arc<Semaphore>>>,
+    /// Results, reports and windows that are being drawn.
+    drawing: Arc<Semaphore>,
     pub(super) uploads: Shares,
     pub(super) watchers: Shares,
     /// Watchers that are being told what was, which is large until it is cut down.
@@ -57,7 +60,8 @@ impl Default for Intake {
             small: Semaphore::new(4),
             large: Semaphore::new(1),
             checkers: Checkers::default(),
-            checking: Mutex::default(),
+            working: Mutex::default(),
+            drawing: Arc::new(Semaphore::new(3)),
             uploads: Shares::new(16, 4),
             watchers: Shares::new(256, 64),
             catching_up: Semaphore::new(4),
@@ -82,7 +86,7 @@ impl Intake {
     }
 
     fn places_of(&self, client: &str) -> Arc<Semaphore> {
-        let mut all = self.checking.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.working.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|_, places| Arc::strong_count(places) > 1);
         all.entry(client.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(2))).clone()
     }
@@ -101,6 +105,23 @@ impl Api {
         let _own = self.intake.places_of(&self.caller.name).acquire_owned().await;
         let _turn = lane.acquire().await;
         self.intake.checkers.check(self.site.checker.as_ref(), text).await
+    }
+
+    /// An answer that may have megabytes: it is fetched and drawn in its turn, and not on a thread
+    /// that a cancel needs.
+    pub(super) async fn drawn<T: Send + 'static>(
+        &self,
+        fetch: impl Future<Output = Answer<T>>,
+        draw: impl FnOnce(T) -> Response + Send + 'static,
+    ) -> Answer<Response> {
+        let own = self.intake.places_of(&self.caller.name).acquire_owned().await;
+        let turn = self.intake.drawing.clone().acquire_owned().await;
+        let fetched = fetch.await?;
+        let drawn = tokio::task::spawn_blocking(move || {
+            let _held = (own, turn);
+            draw(fetched)
+        });
+        Ok(drawn.await.map_err(|_| Problem::unexpected())?)
     }
 
     /// What a body says in JSON.

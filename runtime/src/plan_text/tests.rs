@@ -521,3 +521,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn thresholds_that_would_keep_a_gate_busy_are_refused() {
+    let checked = |workflows: usize, key: &str, threshold: &str| {
+        let one =
+            |n| format!("  w{n}: {{executor: per-vu-iterations, vus: 1, flow: [{{get: /}}]}}\n");
+        let workflows: String = (0..workflows).map(one).collect();
+        let thresholds = format!("thresholds:\n  '{key}': [{threshold}]\n");
+        let text = format!("base_url: demo\nworkflows:\n{workflows}{thresholds}");
+        parse_and_check(&text, "plan").map(drop).map_err(|error| error.message)
+    };
+    let (all, over) = ("http_req_duration", "{threshold: max<9, over: 1m}");
+    assert_eq!(checked(20, all, over), Ok(()));
+    assert!(checked(21, all, over).unwrap_err().contains("53802 totals"));
+    assert_eq!(checked(64, "http_req_duration{workflow:w0}", over), Ok(()));
+    let long = format!("max<{}9", "0".repeat(96));
+    assert!(checked(1, all, &long).unwrap_err().contains("101 bytes, at most 100"));
+}

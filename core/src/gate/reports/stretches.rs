@@ -23,7 +23,15 @@ use crate::stats::{Lived, Totals};
 
 /// What stretches had so far, by job and place of the threshold.
 #[derive(Debug, Default)]
-pub(super) struct Stretches(BTreeMap<(JobId, usize), Judged>);
+pub(super) struct Stretches {
+    judged: BTreeMap<(JobId, usize), Judged>,
+    /// The end of the newest stretch that was looked at, though nothing may have been in it.
+    reached: BTreeMap<(JobId, Alike), Duration>,
+}
+
+/// Thresholds need the same sums if they have this in common: their workflow, `over`, and whether
+/// they count.
+type Alike = (Option<WorkflowIx>, Duration, bool);
 
 #[derive(Debug)]
 struct Judged {
@@ -56,18 +64,29 @@ impl Stretches {
         windows: &Windows,
         views: &[WorkflowView],
     ) {
+        let mut alike: BTreeMap<Alike, Vec<_>> = BTreeMap::new();
         for (place, threshold) in plan.thresholds.iter().enumerate() {
             let Some(over) = threshold.over else { continue };
-            let is_meant = |view: &&WorkflowView| {
-                threshold.workflow.is_none_or(|workflow| workflow == view.workflow)
-            };
+            let is_counted = threshold.metric.kind() == MetricKind::Counter;
+            alike
+                .entry((threshold.workflow, over, is_counted))
+                .or_default()
+                .push((place, threshold));
+        }
+        // Adding up windows is what takes time: it is done once for all that need the same sums.
+        for (kind @ (workflow, over, is_counted), thresholds) in alike {
+            let is_meant = |view: &&WorkflowView| workflow.is_none_or(|of| of == view.workflow);
             let line = |view: &WorkflowView| {
                 Some((view.workflow, view.lived.from, windows.line(id, view.workflow)?))
             };
             let lines: Vec<Line<'_>> = views.iter().filter(is_meant).filter_map(line).collect();
-            for lived in ended(&lines, over, self.0.get(&(id, place)).map(|known| known.until)) {
-                let said = Stretch { plan, threshold, lines: &lines, lived }.said();
-                self.on_judged((id, place), threshold.op, lived.until, said);
+            for lived in ended(&lines, over, self.reached.get(&(id, kind)).copied()) {
+                self.reached.insert((id, kind), lived.until);
+                let (all, sure) = measured(&lines, lived, is_counted);
+                for &(place, threshold) in &thresholds {
+                    let said = Stretch { plan, threshold, lived }.said(&all, sure.as_ref());
+                    self.on_judged((id, place), threshold.op, lived.until, said);
+                }
             }
         }
     }
@@ -75,14 +94,14 @@ impl Stretches {
     fn on_judged(&mut self, of: (JobId, usize), op: Comparison, until: Duration, said: Said) {
         let (outcome, is_open) = match said {
             Said::Nothing => {
-                self.0.entry(of).and_modify(|known| known.until = until);
+                self.judged.entry(of).and_modify(|known| known.until = until);
                 return;
             }
             Said::Known(outcome) => (outcome, false),
             Said::Open(rough) => (ThresholdOutcome { ok: None, ..rough }, true),
         };
         let worst = outcome.clone();
-        let known = self.0.entry(of).or_insert(Judged { until, worst, is_open });
+        let known = self.judged.entry(of).or_insert(Judged { until, worst, is_open });
         known.until = until;
         known.is_open |= is_open;
         if !is_open && (known.worst.ok.is_none() || is_worse(op, &outcome, &known.worst)) {
@@ -92,7 +111,7 @@ impl Stretches {
 
     /// The worst of a job's thresholds, with their places in the plan.
     pub(super) fn worst(&self, id: JobId) -> Vec<(usize, ThresholdOutcome)> {
-        let of_job = self.0.range((id, 0)..=(id, usize::MAX));
+        let of_job = self.judged.range((id, 0)..=(id, usize::MAX));
         let worst = |judged: &Judged| {
             let is_open = judged.is_open && judged.worst.ok == Some(true);
             let ok = judged.worst.ok.filter(|_| !is_open);
@@ -103,7 +122,7 @@ impl Stretches {
 
     /// The first threshold that did not hold and ends its job.
     pub(super) fn breach(&self, id: JobId, plan: &Plan) -> Option<String> {
-        let of_job = self.0.range((id, 0)..=(id, usize::MAX));
+        let of_job = self.judged.range((id, 0)..=(id, usize::MAX));
         let mut broken = of_job.filter(|((_, place), judged)| {
             let threshold = plan.thresholds.get(*place);
             judged.worst.ok == Some(false)
@@ -115,12 +134,13 @@ impl Stretches {
 
     /// Keeps what is about these jobs only.
     pub(super) fn retain(&mut self, is_live: impl Fn(JobId) -> bool) {
-        self.0.retain(|(job, _), _| is_live(*job));
+        self.judged.retain(|(job, _), _| is_live(*job));
+        self.reached.retain(|(job, _), _| is_live(*job));
     }
 
     /// Whether nothing is kept.
     pub(super) fn is_idle(&self) -> bool {
-        self.0.is_empty()
+        self.reached.is_empty()
     }
 }
 
@@ -154,7 +174,6 @@ const LENGTH_MAX: Duration = Duration::from_millis(2_500);
 struct Stretch<'a> {
     plan: &'a Plan,
     threshold: &'a Threshold,
-    lines: &'a [Line<'a>],
     lived: Lived,
 }
 
@@ -162,50 +181,13 @@ struct Stretch<'a> {
 type Measured = Vec<(WorkflowIx, Totals)>;
 
 impl Stretch<'_> {
-    fn said(&self) -> Said {
-        let (all, sure) = self.measured();
-        let outcome = self.judge(&all, self.threshold);
+    fn said(&self, all: &Measured, sure: Option<&Measured>) -> Said {
+        let outcome = self.judge(all, self.threshold);
         if outcome.observed_micro.is_none() {
             return Said::Nothing;
         }
-        let is_known = sure.is_none_or(|sure| self.holds_in_every_part(&outcome, &all, &sure));
+        let is_known = sure.is_none_or(|sure| self.holds_in_every_part(&outcome, all, sure));
         if is_known { Said::Known(outcome) } else { Said::Open(outcome) }
-    }
-
-    /// All that may have been measured in it; and what surely was, if that is less.
-    fn measured(&self) -> (Measured, Option<Measured>) {
-        let is_counted = self.threshold.metric.kind() == MetricKind::Counter;
-        // Of a longer one a fifth of the stretch may lie before it.
-        let before_max = self.lived.span() / 5;
-        let (mut all, mut sure, mut is_rough) = (Vec::new(), Vec::new(), false);
-        for (workflow, start, line) in self.lines {
-            let (mut may, mut must) = (Totals::default(), Totals::default());
-            let newest = line.series().newest().map(|newest| newest.until);
-            for window in line.series().windows().rev() {
-                let end = start.saturating_add(line.end_of(window));
-                if end <= self.lived.from {
-                    break;
-                }
-                if end > self.lived.until {
-                    continue;
-                }
-                let begin = start.saturating_add(Duration::from_secs(window.from.into()));
-                let is_long = end.saturating_sub(begin) > LENGTH_MAX;
-                let is_far = self.lived.from.saturating_sub(begin) > before_max;
-                // Of a workflow that is over the last one has all that was left.
-                let is_last = line.has_ended() && newest == Some(window.until);
-                let is_torn = is_counted && !is_last && !window.is_complete();
-                may.merge(&window.totals);
-                if is_torn || (is_long && is_far) {
-                    is_rough = true;
-                } else {
-                    must.merge(&window.totals);
-                }
-            }
-            all.push((*workflow, may));
-            sure.push((*workflow, must));
-        }
-        (all, is_rough.then_some(sure))
     }
 
     fn judge(&self, measured: &Measured, threshold: &Threshold) -> ThresholdOutcome {
@@ -239,6 +221,42 @@ impl Stretch<'_> {
         };
         is_known && outcome.ok == Some(true)
     }
+}
+
+/// All that may have been measured in a stretch; and what surely was, if that is less.
+fn measured(lines: &[Line<'_>], lived: Lived, is_counted: bool) -> (Measured, Option<Measured>) {
+    // Of a longer one a fifth of the stretch may lie before it.
+    let before_max = lived.span() / 5;
+    let (mut all, mut sure, mut is_rough) = (Vec::new(), Vec::new(), false);
+    for (workflow, start, line) in lines {
+        let (mut rough, mut must) = (Totals::default(), Totals::default());
+        let newest = line.series().newest().map(|newest| newest.until);
+        for window in line.series().windows().rev() {
+            let end = start.saturating_add(line.end_of(window));
+            if end <= lived.from {
+                break;
+            }
+            if end > lived.until {
+                continue;
+            }
+            let begin = start.saturating_add(Duration::from_secs(window.from.into()));
+            let is_long = end.saturating_sub(begin) > LENGTH_MAX;
+            let is_far = lived.from.saturating_sub(begin) > before_max;
+            // Of a workflow that is over the last one has all that was left.
+            let is_last = line.has_ended() && newest == Some(window.until);
+            let is_torn = is_counted && !is_last && !window.is_complete();
+            if is_torn || (is_long && is_far) {
+                is_rough = true;
+                rough.merge(&window.totals);
+            } else {
+                must.merge(&window.totals);
+            }
+        }
+        rough.merge(&must);
+        all.push((*workflow, rough));
+        sure.push((*workflow, must));
+    }
+    (all, is_rough.then_some(sure))
 }
 
 /// Whether a stretch is further from what is wanted than another.

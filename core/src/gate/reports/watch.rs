@@ -171,7 +171,9 @@ impl Ring {
 fn footprint(view: &JobView) -> usize {
     let steps =
         view.steps.iter().flatten().map(|(name, _)| name.len() + 2 * size_of::<StepTotals>());
-    size_of::<JobView>() + steps.sum::<usize>()
+    let thresholds =
+        view.thresholds.iter().map(|of| size_of_val(of) + of.metric.len() + of.text.len());
+    size_of::<JobView>() + steps.chain(thresholds).sum::<usize>()
 }
 
 fn base(epoch: LogIndex) -> u64 {

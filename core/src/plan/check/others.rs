@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::ids::WorkflowIx;
 use crate::limits;
 use crate::plan::expression::{Expression, Known, Term};
+use crate::plan::peak::bit;
 use crate::plan::{Piece, Plan, PlanError, Rule, Step, Taken, Workflow};
 
 use super::at::At;
@@ -151,13 +152,12 @@ fn secretive(workflow: &Workflow) -> BTreeSet<u16> {
 
 /// Whether a workflow starts only once another has ended.
 fn comes_after(plan: &Plan, workflow: &Workflow, other: WorkflowIx) -> bool {
-    let mut before: Vec<WorkflowIx> = workflow.after.to_vec();
-    for _ in 0..plan.workflows.len() {
-        let further = before.iter().filter_map(|ix| plan.workflows.get(usize::from(ix.get())));
-        let further: Vec<_> = further.flat_map(|workflow| workflow.after.iter().copied()).collect();
-        before.extend(further);
-        before.sort_unstable();
-        before.dedup();
+    let (mut before, mut open) = (0, vec![workflow]);
+    while let Some(next) = open.pop() {
+        for ix in next.after.iter().map(|ix| usize::from(ix.get())) {
+            open.extend(plan.workflows.get(ix).filter(|_| before & bit(ix) == 0));
+            before |= bit(ix);
+        }
     }
-    before.contains(&other)
+    before & bit(usize::from(other.get())) != 0
 }

@@ -1,6 +1,7 @@
 //! Thresholds: `metric{workflow:browse,step:items}` and a list of expressions; also any tag of
 //! steps, of `http_reqs` `status:500` or `error:timeout`, of `checks` a single one.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::bounded::BoundedVec;
@@ -18,6 +19,12 @@ use super::at::At;
 /// ago whole minutes.
 const OVER_LEAST: Duration = Duration::from_secs(1);
 const OVER_MOST: Duration = Duration::from_secs(3_600);
+/// Every update of a job repeats the expressions.
+const EXPRESSION_BYTES_MAX: usize = 100;
+/// Totals of steps that a gate adds up in every second for the stretches of one job.
+const SUMS_MAX: usize = 50_000;
+/// Older windows are wider, so no stretch has many more.
+const WINDOWS_MOST: u64 = 120;
 
 pub(super) fn lower(
     raw: &RawPlan,
@@ -33,6 +40,11 @@ pub(super) fn lower(
         for (place, raw) in expressions.iter().enumerate() {
             let text = &raw.expression;
             let at = at.index(place);
+            let (bytes, most) = (text.len(), EXPRESSION_BYTES_MAX);
+            at.ensure(
+                bytes <= most,
+                format_args!("it has {bytes} bytes, at most {most} are read"),
+            )?;
             let metric = selected.metric;
             let limit = Threshold::new(metric, text).map_err(|message| at.error(message))?;
             let message = format_args!("`{text}` asks for what `{}` does not have", metric.name());
@@ -52,7 +64,30 @@ pub(super) fn lower(
             });
         }
     }
-    at.bounded(thresholds, "thresholds")
+    let thresholds = at.bounded(thresholds, "thresholds")?;
+    affordable(&thresholds, workflows, at).map(|()| thresholds)
+}
+
+/// A stretch ends with every second of each workflow in it, and is added up from all their windows.
+fn affordable(thresholds: &[Threshold], all: &[Workflow], at: &At<'_>) -> Result<(), PlanError> {
+    let (mut sums, mut added) = (0usize, BTreeSet::new());
+    for threshold in thresholds {
+        let Some(over) = threshold.over else { continue };
+        let own = threshold.workflow.and_then(|ix| all.get(usize::from(ix.get())));
+        let meant = own.map_or(all, std::slice::from_ref);
+        let steps: usize = meant.iter().map(|of| of.requests().count().saturating_add(1)).sum();
+        let is_counted = threshold.metric.kind() == MetricKind::Counter;
+        let is_new = added.insert((threshold.workflow, over, is_counted));
+        let windows = if is_new { over.as_secs().min(WINDOWS_MOST) } else { 0 };
+        let each = usize::try_from(windows).unwrap_or(usize::MAX).saturating_add(1);
+        sums = sums.saturating_add(meant.len().saturating_mul(steps).saturating_mul(each));
+    }
+    let message = format_args!(
+        "for those with `over` a gate would add up {sums} totals of steps in every second, at most \
+         {SUMS_MAX} are possible"
+    );
+    let hint = "give them a `{workflow:NAME}` and the same `over`, or a shorter one";
+    at.ensure(sums <= SUMS_MAX, message).map_err(|error| error.with_hint(hint))
 }
 
 /// A limit for a share of all samples is one that shares can reach.
