@@ -14,6 +14,7 @@ mod export;
 mod failure;
 #[cfg(test)]
 mod fake;
+mod import;
 mod interrupt;
 mod live;
 mod log;

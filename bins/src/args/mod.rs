@@ -1,6 +1,7 @@
 //! The command line's arguments.
 
 mod bench;
+mod import;
 mod operations;
 mod serve;
 mod shown;
@@ -18,6 +19,7 @@ use crate::daemon::SIGNALS;
 use crate::exit;
 use crate::log::{Format, HttpDebug};
 pub(crate) use bench::{Bench, Connection, Request};
+pub(crate) use import::{Files, Har, Import, OpenApi, Shell};
 pub(crate) use operations::{
     Authority, ConfigAction, DebugAction, Formation, MachineAction, Machines, PolicyAction, Role,
     TokenAction,
@@ -54,6 +56,9 @@ pub(crate) enum Command {
         #[arg(default_value = "plan.yaml")]
         plan: PathBuf,
     },
+    /// Write a plan from curl commands, a browser's recording or an OpenAPI document
+    #[command(subcommand, after_help = import::EXAMPLES)]
+    Import(Import),
     /// Run a plan in this process: gate, manager and worker in one
     Run(Box<Run>),
     /// Check a plan and say where it is wrong

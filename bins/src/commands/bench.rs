@@ -15,10 +15,12 @@ use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::plan_file::PlanFile;
 
+pub(crate) use address::Address;
 pub(crate) use habits::{
     accept, content_type, count, meant, misread, rate, redirects, span, streams, timeout,
 };
 use request::Lines;
+pub(crate) use request::scalar;
 
 /// For how long requests arrive at a rate unless `-z` says it.
 const SPAN: &str = "10s";

@@ -37,6 +37,7 @@ pub(crate) async fn perform(command: &Command, color: bool) -> Result<Exit, Fail
         Command::Bench(args) => run::bench(args, color).await,
         Command::Ping(args) => run::ping(args).await,
         Command::New { plan } => scaffold::new(plan),
+        Command::Import(args) => crate::import::perform(args),
         Command::Run(args) if args.dry_run => {
             forecast::print(&PlanFile::read(&args.plan, &(&args.said).into())?)
         }

@@ -10,6 +10,7 @@ mod flows;
 mod forecast;
 mod hosts;
 mod https;
+mod imports;
 mod mistakes;
 mod network;
 mod output;

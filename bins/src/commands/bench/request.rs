@@ -201,7 +201,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// Text between quotes, with whatever holes it has.
-fn scalar(text: &str) -> String {
+pub(crate) fn scalar(text: &str) -> String {
     let mut out = String::from("\"");
     for c in text.chars() {
         match c {
