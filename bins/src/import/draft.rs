@@ -11,7 +11,7 @@ use super::json::Json;
 use super::request::Request;
 use super::secrets::Secrets;
 use super::sheet::Sheet;
-use super::template::{Piece, line, mapped};
+use super::template::{Piece, line, mapped, recorded};
 
 #[derive(Default)]
 pub(super) struct Draft {
@@ -101,7 +101,7 @@ impl Draft {
             self.cut(good, &format!("from here on the plan would be too large ({why})"));
         }
         for Dropped { what, .. } in &mut self.dropped {
-            what.iter_mut().for_each(|(what, _)| *what = self.secrets.without(what));
+            what.iter_mut().for_each(|(what, _)| *what = self.secrets.masked(what));
         }
         if self.requests.is_empty() {
             let reasons = self.reasons().map(|line| format!("\n  {line}"));
@@ -110,6 +110,12 @@ impl Draft {
         let plan = checked(Sheet::new(&self.requests, self), folder)?;
         let used = plan.secrets();
         self.secrets.retain(&|name| used.contains(name));
+        // Whoever points a plan at a staging system must not load production with the rest of it.
+        let others = Sheet::new(&self.requests, self).other_bases();
+        let others = Vec::from_iter(others.into_iter().filter(|base| recorded(base).is_some()));
+        if !others.is_empty() {
+            self.note(format!("whatever `BASE_URL` is, requests also go to {}", others.join(", ")));
+        }
         Ok(Sheet::new(&self.requests, self).with_comments())
     }
 
@@ -169,7 +175,7 @@ impl Draft {
             if self.is_recorded {
                 request.each_text(&mut |_, _, text| *text = self.secrets.without(text));
                 let title = request.moment.page.iter_mut().map(|(_, title)| title);
-                title.chain(&mut request.notes).for_each(|of| *of = self.secrets.without(of));
+                title.chain(&mut request.notes).for_each(|of| *of = self.secrets.masked(of));
             }
         }
         for name in variables {

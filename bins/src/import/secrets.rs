@@ -18,9 +18,10 @@ const ENDS: &str = "accesskey apikey appkey assertion authkey authorization card
     codeverifier credential credentials functionskey jwt licensekey passcode passphrase privatekey \
     pwd samlresponse secret secretkey sessid session sessionid sessionkey signature \
     subscriptionkey token";
-const LAST: [&str; 9] = ["auth", "cvc", "cvv", "otp", "pass", "pin", "pw", "sid", "sig"];
-/// Tokens that say where a list goes on.
-const CURSORS: [&str; 3] = ["pagetoken", "nexttoken", "continuationtoken"];
+const LAST: [&str; 8] = ["auth", "cvc", "cvv", "otp", "pass", "pin", "pw", "sig"];
+/// Tokens and keys that open nothing.
+const HARMLESS: [&str; 5] =
+    ["pagetoken", "nexttoken", "continuationtoken", "idempotencykey", "cachekey"];
 /// How cookies of analytics begin: they are long, change with every request, and open nothing.
 const COUNTERS: [&str; 7] = ["_ga", "_gid", "_gcl", "__utm", "_fbp", "_hj", "_pk_"];
 /// From so many bytes on a `key`, a `code` or any cookie is taken for a credential.
@@ -76,10 +77,7 @@ impl Secrets {
     pub(super) fn without(&self, template: &str) -> String {
         let mut template = template.to_owned();
         for Secret { name, value, .. } in &self.0 {
-            // A password that is a word is also a part of paths.
-            let is_distinct =
-                |of: &&String| of.len() >= DISTINCT && !of.chars().all(|c| c.is_ascii_lowercase());
-            let Some(value) = value.as_ref().filter(is_distinct) else { continue };
+            let Some(value) = value.as_deref().filter(|value| is_distinct(value)) else { continue };
             let plain = (literal(value), format!("${{secret.{name}}}"));
             for (form, hole) in [plain, (encoded(value), format!("${{url(secret.{name})}}"))] {
                 if template.contains(&form) {
@@ -88,6 +86,12 @@ impl Secrets {
             }
         }
         template
+    }
+
+    /// A text for people, which may have credentials that no request has.
+    pub(super) fn masked(&mut self, text: &str) -> String {
+        let text = self.searched(text, false);
+        self.without(&text)
     }
 
     /// Forgets those that a plan does not ask for.
@@ -116,7 +120,8 @@ impl Secrets {
     }
 
     fn hole(&mut self, name: &str, what: &str, value: Option<String>) -> String {
-        let is_same = |of: &Secret| of.value == value && (value.is_some() || of.what == what);
+        let is_one = value.as_deref().is_some_and(is_distinct);
+        let is_same = |of: &Secret| of.value == value && (is_one || of.what == what);
         let at = self.0.iter().position(is_same).unwrap_or_else(|| {
             let is_taken = |name: &str| self.0.iter().any(|of| of.name.eq_ignore_ascii_case(name));
             let name = template::identifier(name, &is_taken).to_ascii_uppercase();
@@ -131,7 +136,15 @@ impl Secrets {
         match recorded(template) {
             Some(value) if value.is_empty() => value,
             Some(value) => self.hole(name, what, Some(value)),
-            None => self.variables(template, &|_| true),
+            None => {
+                let template = mapped(template, &mut |piece| match piece {
+                    Piece::Text(text) if text.len() >= DISTINCT => {
+                        Some(self.hole(name, what, recorded(text)))
+                    }
+                    _ => None,
+                });
+                self.variables(&template, &|_| true)
+            }
         }
     }
 
@@ -192,7 +205,9 @@ impl Secrets {
             let span = if is_jwt(word) {
                 Some(("jwt", start..end))
             } else {
-                let span = value_after(rest, start, end);
+                // The name first: looking for a value behind every word takes quadratic time.
+                let may_be = is_credential(&name, &"-".repeat(LONG));
+                let span = may_be.then(|| value_after(rest, start, end)).flatten();
                 span.filter(|at| is_credential(&name, &rest[at.clone()])).map(|at| (&*name, at))
             };
             let Some((name, span)) = span else {
@@ -220,17 +235,23 @@ pub(super) fn is_credential(name: &str, value: &str) -> bool {
     let is_named = WITHIN.iter().any(|part| joined.contains(part))
         || ENDS.split(' ').any(|end| joined.ends_with(end))
         || LAST.contains(&last)
+        || matches!(joined, "sid" | "connectsid")
         || matches!(last, "key" | "code") && value.len() >= LONG && !value.contains(' ');
-    let is_cursor = CURSORS.iter().any(|end| joined.ends_with(end));
-    is_named && !is_cursor && !matches!(value, "" | "true" | "false" | "null")
+    let is_harmless = HARMLESS.iter().any(|end| joined.ends_with(end));
+    is_named && !is_harmless && !matches!(value, "" | "true" | "false" | "null")
+}
+
+/// Whether a value is the same thing wherever it occurs. A password that is a word is also a part
+/// of paths.
+fn is_distinct(value: &str) -> bool {
+    value.len() >= DISTINCT && !value.chars().all(|c| c.is_ascii_lowercase())
 }
 
 fn is_jwt(word: &str) -> bool {
     word.starts_with("eyJ") && word.matches('.').count() >= 2
 }
 
-/// Where the value is of the name that stands at `start..end`. Each search ends where another
-/// value would begin, which keeps a hostile text from taking quadratic time.
+/// Where the value is of the name that stands at `start..end`.
 fn value_after(text: &str, start: usize, end: usize) -> Option<std::ops::Range<usize>> {
     let after = &text[end..];
     let assigned = after.strip_prefix(['"', '\'']).unwrap_or(after).trim_start();
@@ -246,10 +267,10 @@ fn value_after(text: &str, start: usize, end: usize) -> Option<std::ops::Range<u
         });
         (value, length?)
     } else if let Some(value) = after.strip_prefix('=') {
-        if !is_credential(&decoded(&text[start..end]), &"-".repeat(LONG)) {
-            return None;
-        }
-        (value, value.find(['&', '?', ';', '"', '<', '\r', '\n']).unwrap_or(value.len()))
+        // A field of a form may have anything but `&`; one in a path, a header or a text may not.
+        let is_field = start == 0 || text[..start].ends_with(['&', '?']);
+        let ends = if is_field { "&\r\n" } else { "&\r\n?;\"<" };
+        (value, value.find(|c| ends.contains(c)).unwrap_or(value.len()))
     } else if text[..start].ends_with(['<', ':']) && after.starts_with(['>', ' ']) {
         let tag = &after[..after.find('<')?];
         let value = &after[tag.find('>')? + 1..];
@@ -292,7 +313,8 @@ mod tests {
     #[test]
     fn they_are_found_in_texts_of_any_shape() {
         let cases = [
-            ("u=a@b&password=p w&c=1", "u=a@b&password=${secret.PASSWORD}&c=1", "p w"),
+            ("u=a@b&password=p; w&c=1", "u=a@b&password=${secret.PASSWORD}&c=1", "p; w"),
+            ("/a;jsessionid=7?b", "/a;jsessionid=${secret.JSESSIONID}?b", "7"),
             (r#"{"pin" : "1\"2", "a": "b"}"#, r#"{"pin" : "${secret.PIN}", "a": "b"}"#, r#"1\"2"#),
             ("<w:Secret a='b'>s</w:Secret>", "<w:Secret a='b'>${secret.SECRET}</w:Secret>", "s"),
             ("login(pass: \"$${p}\")", "login(pass: \"${secret.PASS}\")", "${p}"),

@@ -1,6 +1,7 @@
 //! The text of a plan: what all requests have in common at its top, pages as groups, what was sent
 //! at once as `parallel`. It judges nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hyperscale_core::limits::{GROUPS_MAX, STEPS_MAX};
@@ -52,6 +53,11 @@ impl<'a> Sheet<'a> {
             follows_none: requests.iter().all(|of| of.fields.contains(&("redirects", 0.into()))),
             out: Layout::default(),
         }
+    }
+
+    /// Where requests go that name their host, whatever `base_url` is.
+    pub(super) fn other_bases(&self) -> BTreeSet<&'a str> {
+        self.requests.iter().map(|of| of.base.as_str()).filter(|of| *of != self.base).collect()
     }
 
     /// The plan alone.
@@ -205,7 +211,7 @@ impl<'a> Sheet<'a> {
 
 /// The text that occurs most, the first of such, and how often.
 pub(super) fn commonest<'a>(texts: &[&'a str]) -> Option<(&'a str, usize)> {
-    let mut counts = std::collections::BTreeMap::new();
+    let mut counts = BTreeMap::new();
     texts.iter().for_each(|text| *counts.entry(*text).or_insert(0) += 1);
     texts.iter().rev().map(|text| (*text, counts[text])).max_by_key(|(_, count)| *count)
 }
@@ -222,11 +228,12 @@ pub(super) fn span(time: Duration) -> Json {
 
 /// A name has no holes, and room for the number that a second of its kind gets.
 fn name_of(text: &str) -> Json {
-    let text = line(text).replace('$', "");
+    let parts: Vec<_> = text.split('{').map(|part| part.trim_end_matches('$')).collect();
+    let text = line(&parts.join("{"));
     text[..text.floor_char_boundary(2 * NAME_BYTES)].trim().into()
 }
 
 /// The name of a group is the value of a tag, too.
 fn label(title: &str) -> Json {
-    name_of(&title.replace(['{', '}', ','], ""))
+    name_of(&name_of(title).text().replace(['{', '}', ','], ""))
 }

@@ -35,7 +35,7 @@ fn words(mut row: &[u8], is_doubled: bool) -> Vec<Vec<u8>> {
     while let Some(byte) = row.first() {
         let mut taken = 1;
         match byte {
-            b' ' | b'\t' | b'\n' if !is_quoted => words.extend(word.take()),
+            b' ' | b'\t' if !is_quoted => words.extend(word.take()),
             b'\\' => {
                 let count = row.iter().take_while(|byte| **byte == b'\\').count();
                 let (word, is_before_quote) =

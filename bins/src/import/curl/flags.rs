@@ -119,8 +119,10 @@ fn known() -> impl Iterator<Item = Flag> {
     [IMPORTED, IDLE, DROPPED].into_iter().flat_map(of)
 }
 
+/// The flag of this name, or the only one that begins so.
 fn named(name: &str) -> Option<Flag> {
-    known().find(|flag| flag.name == name)
+    let mut longer = known().filter(|flag| flag.name.starts_with(name));
+    known().find(|flag| flag.name == name).or(longer.next().filter(|_| longer.next().is_none()))
 }
 
 fn unknown(name: &str) -> String {

@@ -40,7 +40,7 @@ pub(super) fn draft(text: &str, shell: Option<Shell>, folder: &Path) -> Result<D
     let (mut think, mut has_curl) = (Duration::ZERO, false);
     for command in &commands {
         let words: Vec<_> = command.words.iter().map(|of| String::from_utf8_lossy(of)).collect();
-        let is_prefix = |word: &str| ["$", "sudo", "time", "exec"].contains(&word);
+        let is_prefix = |word: &str| ["$", "sudo", "time", "exec", "do", "then"].contains(&word);
         let Some(at) = words.iter().position(|word| !is_prefix(word)) else { continue };
         let program = words[at].rsplit(['/', '\\']).next().unwrap_or_default();
         let pause = words.get(at + 1).and_then(|of| seconds(of)).filter(|_| program == "sleep");

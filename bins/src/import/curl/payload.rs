@@ -69,7 +69,9 @@ impl Reader<'_> {
         {
             parts.push(self.part(&String::from_utf8_lossy(part), *flag == "form")?);
         }
-        let upload = flags.last("upload-file");
+        let mut uploads = flags.all("upload-file");
+        let upload = uploads.pop();
+        uploads.iter().for_each(|file| self.draft.drop("only the last `-T` is sent", file));
         if [!data.is_empty(), !parts.is_empty(), upload.is_some()].iter().filter(|is| **is).count()
             > 1
         {
@@ -89,7 +91,8 @@ impl Reader<'_> {
             }
             _ => Some((Data::Whole(content(self.joined(&data))), kind)),
         };
-        for field in flags.all("url-query") {
+        // curl takes the query of `-G` for all of it.
+        for field in if payload.query.is_empty() { flags.all("url-query") } else { Vec::new() } {
             let plain = field.strip_prefix('+').map(str::to_owned);
             payload.query.push(plain.unwrap_or_else(|| self.field(&field)));
         }
@@ -123,7 +126,11 @@ impl Reader<'_> {
         };
         let text = mapped(&text, &mut |piece| match piece {
             Piece::Text(text) => Some(encoded(&recorded(text)?).replace("%20", "+")),
-            Piece::Hole(_) => None,
+            Piece::Hole(hole) => {
+                let name = hole.strip_prefix("env.")?;
+                self.draft.note(format!("give `{name}` percent-encoded: it is sent as it is"));
+                None
+            }
         });
         if name.is_empty() { text } else { format!("{name}={text}") }
     }

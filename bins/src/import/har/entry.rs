@@ -53,7 +53,7 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn host(&self) -> &str {
-        self.url.as_ref().and_then(Url::host_str).unwrap_or_default()
+        self.url.as_ref().and_then(Url::host_str).unwrap_or_default().trim_end_matches('.')
     }
 
     pub(super) fn origin(&self) -> Option<String> {
@@ -105,6 +105,9 @@ impl<'a> Entry<'a> {
             let lower = name.to_ascii_lowercase();
             if CONDITIONS.contains(&lower.as_str()) && request.method == "GET" {
                 draft.drop("a header about the browser's cache, which a VU has not", &lower);
+            } else if name.contains([' ', '/']) {
+                // WebPagetest takes the first line of a request for a header if that has a colon.
+                draft.drop("what is recorded as a header and is none", &self.title());
             } else if !name.starts_with(':') && !matches!(lower.as_str(), "host" | "cookie") {
                 request.add_header(name, &literal(value));
             }

@@ -24,11 +24,14 @@ impl<'a> Filter<'a> {
     pub(super) fn new(entries: &'a [Entry<'a>], args: &'a Har) -> Self {
         let (mut pages, mut sites) = (Vec::new(), Vec::new());
         for (at, entry) in entries.iter().enumerate() {
-            let is_page = entry.kind().contains("html") || entry.location().is_some();
-            if !is_page || entry.page().is_empty() || pages.contains(&entry.page()) {
+            if entry.page().is_empty() || pages.contains(&entry.page()) {
                 continue;
             }
             pages.push(entry.page());
+            // Only its first entry can be the page itself: frames and trackers look the same.
+            if !entry.kind().contains("html") && entry.location().is_none() {
+                continue;
+            }
             sites.push(site(entry.host()));
             let mut location = entry.location();
             for later in &entries[at + 1..] {

@@ -10,12 +10,13 @@ mod references;
 mod sample;
 mod security;
 
+use hyperscale_core::plan::nearest;
+
 use super::draft::Draft;
 use super::guesses::{self, Offer};
 use super::json::Json;
 use super::yaml;
 use crate::args::OpenApi;
-use hyperscale_core::plan::nearest;
 use operation::Operation;
 use references::References;
 

@@ -71,7 +71,7 @@ fn of_media(references: &References, kind: &str, media: &Json) -> (Body, String)
             text.clone()
         }
         (kind, _)
-            if is_json(kind) && media["schema"].given().is_none() && value == "string".into() =>
+            if is_json(kind) && media["schema"].given().is_none() && value.text() == "string" =>
         {
             "{}".into()
         }

@@ -30,7 +30,7 @@ const FORMATS: [(&str, &str); 14] = [
     ("decimal", "1.0"),
 ];
 
-/// All that is said of one value, by a schema and by those that it names: the nearest first.
+/// All that is said of one value, by a schema and by those that it names, each before its own.
 pub(super) struct Schema<'a>(Vec<&'a Json>);
 
 impl<'a> Schema<'a> {
@@ -40,12 +40,14 @@ impl<'a> Schema<'a> {
             let is_something = |of: &&Json| of["type"].text() != "null";
             let chosen = ["oneOf", "anyOf"].map(|of| part[of].items().iter().find(is_something));
             let named = references.target(part).into_iter().chain(part["allOf"].items());
+            next += 1;
+            let mut at = next;
             for more in named.chain(chosen.into_iter().flatten()) {
                 if !parts.iter().any(|known| std::ptr::eq(*known, more)) {
-                    parts.push(more);
+                    parts.insert(at, more);
+                    at += 1;
                 }
             }
-            next += 1;
         }
         Self(parts)
     }
@@ -74,7 +76,7 @@ impl<'a> Schema<'a> {
             || self.said("contentMediaType").given().is_some()
     }
 
-    /// What the last `$ref` to it calls it.
+    /// What the first `$ref` to it calls it.
     pub(super) fn name(&self) -> Option<&'a str> {
         self.said("$ref").text().rsplit_once('/').map(|(_, name)| name)
     }

@@ -13,7 +13,8 @@ curl 'http://HOST/json' -H 'content-type: application/json' -H 'authorization: B
 curl -sSL -XPUT HOST/moved -A 'me/1 ${vu}' -e http://from/ -r 0-9 -m 30 -o /dev/null 2>&1 | cat
 curl HOST/form -d user=ann -d 'password=SECRET%26p' --data-urlencode 'q=a b&${c}' -d q=2
 curl HOST/raw -d 'mail=a@b&token=SECRET-raw' -H 'X-Api-Key: SECRET-key' -H 'X-Again: SECRET-key'
-curl -G "HOST/query?x=1" -d a=1 --data-urlencode 'b=é' --url-query 'access_token=SECRET/q'
+curl -G "HOST/query?x=1" -d a=1 --data-urlencode 'b=é'
+curl HOST/query --url-query 'access_token=SECRET/q' --url-query +a=%41
 curl -u 'ann:SECRET pw' HOST/basic --next --oauth2-bearer SECRET-o HOST/next -H 'Accept:'
 curl http://bob:SECRET%40u@HOST/user -X PROPFIND -H 'Host: other' -H "X-Shell: $OUTSIDE"
 curl HOST/parts -F a=1 -F 'f[]=@a.txt' -F 'f[]=@a.txt;type=x/y;filename="b c"' -F 't=<a.txt' \
@@ -29,7 +30,7 @@ END
 curl -I --resolve shop.test:PORT:127.0.0.1 http://shop.test:PORT/head
 "#;
 
-/// A request without what a client chooses: its own name, the order of headers, a boundary.
+/// A request without what a client chooses: its own name, `Expect`, an order, a boundary.
 fn essence(request: &Request) -> String {
     let kind = request.header("content-type");
     let boundary = kind.split_once("boundary=").map_or("no boundary", |(_, boundary)| boundary);
@@ -37,12 +38,12 @@ fn essence(request: &Request) -> String {
         "user-agent" => value.starts_with("curl/") || value.starts_with("hyperscale/"),
         // Its codings are those that curl was built with.
         "accept-encoding" => value.contains("gzip"),
-        _ => name == "content-length",
+        _ => matches!(name, "content-length" | "expect"),
     };
     let mut headers = request.headers.clone();
     headers.retain(|(name, value)| !is_own(name, value));
     headers.sort();
-    // curl writes the digits of `--url-query` in lower case.
+    // curl writes the digits of what it encodes in lower case.
     let path = request.path.replace("%2f", "%2F").replace("%c3%a9", "%C3%A9");
     format!("{} {path} {headers:?} {:?}", request.method, request.body).replace(boundary, "")
 }
@@ -57,11 +58,15 @@ fn a_plan_sends_what_curl_sends() {
     let script = SCRIPT.replace("HOST", &server.address).replace("PORT", port);
     let desk = Desk::with(&[("in.sh", &script), ("a.txt", "one ${vu}\r\ntwo\n")]);
     let mut bash = Command::new("bash");
-    bash.env_clear().envs([("PATH", env!("PATH")), ("LC_ALL", "C.UTF-8"), ("OUTSIDE", "o")]);
+    bash.env_clear().envs([
+        ("PATH", "/usr/local/bin:/usr/bin:/bin"),
+        ("LC_ALL", "C.UTF-8"),
+        ("OUTSIDE", "o"),
+    ]);
     let output = bash.args(["-e", "in.sh"]).current_dir(&desk.0).output().unwrap();
     assert!(output.status.success(), "{}", text(&output.stderr));
     let expected: Vec<_> = server.requests().iter().map(essence).collect();
-    assert_eq!(expected.len(), 20);
+    assert_eq!(expected.len(), 21);
     let (plan, said) = desk.import("curl in.sh");
     has_none(&(plan.clone() + &said), &["SECRET-", "SECRET%", "SECRET/", "SECRET pw", "4711"]);
     has_all(&plan, &["    json:", "    form:", "    multipart:", "    body: |\n", "timeout: 30s"]);

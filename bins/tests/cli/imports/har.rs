@@ -168,6 +168,7 @@ fn flags_choose_hosts_and_files() {
         let (plan, _) = desk.import(&format!("har in {flags}"));
         ["get: /logo", "/seen", "post: /login", "status: 200"].map(|step| plan.contains(step))
     };
+    has_all(&desk.import("har in --third-party").1, &["requests also go to http://ads.example\n"]);
     assert_eq!(asks("--static"), [true, false, true, false]);
     assert_eq!(asks("--third-party --status-checks"), [false, true, true, true]);
     assert_eq!(asks("--only ads.example"), [false, true, false, false]);
