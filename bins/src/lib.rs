@@ -15,6 +15,7 @@ mod export;
 mod failure;
 #[cfg(test)]
 mod fake;
+mod import;
 mod interrupt;
 mod live;
 mod log;
