@@ -106,7 +106,6 @@ mod tests {
             result: PartResult {
                 cancelled: false,
                 workers_lost: lost,
-                overrun: None,
                 workers: 1,
                 workflows: Default::default(),
             },
