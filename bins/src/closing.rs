@@ -1,7 +1,10 @@
 //! What is made of a job that has ended: its summary, a comparison, files. What can fail of that
 //! is tried before any load starts.
 
+use std::path::Path;
+
 use hyperscale_runtime::compare::Comparison;
+use hyperscale_runtime::outputs::{Kind, Outputs, Span};
 use hyperscale_runtime::report;
 use hyperscale_runtime::summary::{Sheet, Summary, Tone};
 
@@ -10,6 +13,7 @@ use crate::exit::Exit;
 use crate::export::{self, Export};
 use crate::failure::Failure;
 use crate::output;
+use crate::relay::Relay;
 
 /// Where a summary is to go.
 #[derive(Debug)]
@@ -18,6 +22,10 @@ pub(crate) struct Closing {
     color: bool,
     export: Option<Export>,
     report: Option<Export>,
+    /// JUnit and Markdown; without a file, for standard output.
+    documents: Vec<(Kind, Option<Export>)>,
+    /// What feeds all other outputs.
+    pub(crate) relay: Relay,
     baseline: Vec<Summary>,
     advice: Vec<&'static str>,
 }
@@ -32,12 +40,26 @@ impl Closing {
             let message = "`--report` and `--summary-export` name the same file: give each its own";
             return Err(Failure::new(Exit::Usage, message));
         }
+        let mut documents = Vec::new();
+        for wanted in &shown.out {
+            let (kind, place) = wanted.parts().map_err(|error| Failure::new(Exit::Usage, error))?;
+            let path = Path::new(place);
+            if [&shown.report, &shown.summary_export].iter().any(|of| of.as_deref() == Some(path)) {
+                let message = format!("`--out {wanted}` names a file twice: give each its own");
+                return Err(Failure::new(Exit::Usage, message));
+            }
+            if kind.is_document() {
+                documents.push((kind, (place != "-").then(|| Export::open(path)).transpose()?));
+            }
+        }
         Ok(Self {
             mode: shown.summary,
             color,
             baseline: export::read(&shown.baseline)?,
             export: shown.summary_export.as_deref().map(Export::open).transpose()?,
             report: shown.report.as_deref().map(Export::open).transpose()?,
+            documents,
+            relay: Relay::new(Outputs::open(&shown.out, Span::OneJob).map_err(Failure::other)?),
             advice: Vec::new(),
         })
     }
@@ -57,6 +79,9 @@ impl Closing {
     /// # Errors
     /// The first thing that could not be written; the others have been.
     pub(crate) fn close(self, summary: &Summary, exit: Exit) -> Result<Exit, Failure> {
+        if matches!(self.mode, SummaryMode::Json | SummaryMode::Disabled) {
+            summary.shortfalls().for_each(|shortfall| output::note(&shortfall));
+        }
         let comparison = self.comparison(summary);
         let compared = comparison.as_ref().map(|of| of.text(self.color)).unwrap_or_default();
         let json = || serde_json::to_string_pretty(summary).unwrap_or_default() + "\n";
@@ -70,7 +95,16 @@ impl Closing {
         let exported = self.export.map_or(Ok(()), |file| file.write(&json()));
         let page = || report::html(summary, comparison.as_ref());
         let reported = self.report.map_or(Ok(()), |file| file.write(&page()));
-        match printed.and(exported).and(reported) {
+        let mut written = printed.and(exported).and(reported);
+        for (kind, file) in self.documents {
+            let text = match (kind, &comparison) {
+                (Kind::Junit, _) => summary.junit(),
+                (_, None) => summary.markdown(),
+                (_, Some(comparison)) => summary.markdown() + "\n" + &comparison.markdown(),
+            };
+            written = written.and(file.map_or_else(|| output::text(&text), |of| of.write(&text)));
+        }
+        match written {
             Ok(()) => Ok(exit),
             // What the job ended with says more than that its summary was lost.
             Err(failure) if exit != Exit::Ok => Err(Failure { exit, ..failure }),

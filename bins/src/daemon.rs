@@ -142,8 +142,17 @@ mod tests {
     use super::*;
 
     /// Settings that have no default to show.
-    const OPTIONAL: [&str; 8] =
-        ["api_hosts", "event_log", "listen", "local_ips", "monitor", "peers", "record", "tls"];
+    const OPTIONAL: [&str; 9] = [
+        "api_hosts",
+        "event_log",
+        "listen",
+        "local_ips",
+        "monitor",
+        "outputs",
+        "peers",
+        "record",
+        "tls",
+    ];
 
     /// The example with those commented settings switched on that are `wanted` by name.
     fn with(text: &str, wanted: impl Fn(&str) -> bool) -> String {

@@ -20,6 +20,7 @@ mod log;
 mod nodes;
 mod output;
 mod plan_file;
+mod relay;
 mod service;
 
 use std::io::{self, IsTerminal as _};

@@ -28,7 +28,7 @@ use crate::args;
 use crate::daemon::Launch;
 use crate::exit::Exit;
 use crate::failure::Failure;
-use crate::service;
+use crate::{relay, service};
 
 pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failure> {
     let config = file.checked().map_err(Failure::invalid)?;
@@ -37,12 +37,20 @@ pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failu
     let options = Options { sampling: Some(Sampling { memory_max }), ..options(&launch)? };
     let root = file.tls.as_ref().and_then(|tls| tls.root_token.as_deref()).map(config::token);
     let root = root.transpose().map_err(Failure::invalid)?.map(|token| token.hash());
+    if let Some(output) = file.outputs.iter().find(|output| output.has_credentials()) {
+        return Err(Failure::invalid(format!(
+            "output `{output}` has credentials, and errors of this file quote its lines: put an \
+             `Authorization` into HYPERSCALE_PROMETHEUS_HEADERS or OTEL_EXPORTER_OTLP_HEADERS"
+        )));
+    }
+    let outputs = relay::of_gate(&file.outputs, &launch.monitor)?;
     let started = node::start_gate(seat, cluster, config, &file.state_dir, &options);
     let (running, gate) = started.map_err(|error| unformed(error, &launch))?;
     let site = Site {
         guard: options.identity.map(|identity| Guard { identity, root, authority: None }),
         hosts: launch.common.hosts.clone(),
         monitor: launch.monitor.clone(),
+        outputs: outputs.clone(),
         ..Site::among(file.apis())
     };
     let (others, (stop, stopped)) = (site.others.clone(), oneshot::channel::<()>());
@@ -55,7 +63,9 @@ pub(crate) async fn run_gate(file: GateFile, launch: Launch) -> Result<(), Failu
     };
     let ended = launch.attend(running, gate.asked_to_drain(), on_reload).await;
     drop(stop);
-    ended.and(serving.await.map_err(|error| Failure::new(Exit::Internal, error)))
+    let served = serving.await.map_err(|error| Failure::new(Exit::Internal, error));
+    relay::close(&outputs).await;
+    ended.and(served)
 }
 
 pub(crate) async fn run_manager(file: ManagerFile, launch: Launch) -> Result<(), Failure> {

@@ -16,6 +16,7 @@ pub mod host;
 pub mod local;
 pub mod monitor;
 pub mod node;
+pub mod outputs;
 pub mod plan_text;
 pub mod record;
 pub mod report;

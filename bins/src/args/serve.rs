@@ -8,6 +8,7 @@ use hyperscale_core::directory::Name;
 use hyperscale_core::plan::raw::RawDuration;
 use hyperscale_runtime::api::machines::checked_name;
 use hyperscale_runtime::load::sources::Sources;
+use hyperscale_runtime::outputs::Wanted;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -53,6 +54,11 @@ pub(crate) struct Serve {
     /// Addresses of this machine that VUs come from in turn: 10.0.0.2-10.0.0.9,10.0.1.0/28
     #[arg(long, value_name = "LIST")]
     pub(crate) local_ips: Option<Sources>,
+    /// Where the numbers of every job go, as for `run`; junit and markdown take a folder. Give
+    /// every machine the same that may have a gate
+    #[arg(long, env = "HYPERSCALE_SERVE_OUT", hide_env_values = true, value_name = "KIND=WHERE")]
+    #[arg(value_delimiter = ',')]
+    pub(crate) out: Vec<Wanted>,
     /// With --role worker: leave the cluster when stopped, as a pod should that has no disk
     #[arg(long)]
     pub(crate) ephemeral: bool,

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use hyperscale_runtime::outputs::Wanted;
 
 use super::Remote;
 use crate::live::Extent;
@@ -23,6 +24,10 @@ pub(crate) struct Shown {
     /// Write a report with charts, as one HTML file
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
+    /// Also send numbers there: json=FILE and csv=FILE a line a second, junit=FILE, markdown=FILE,
+    /// prometheus=URL, prometheus-classic=URL, otlp=URL; repeatable
+    #[arg(long, value_name = "KIND=WHERE")]
+    pub(crate) out: Vec<Wanted>,
     /// Compare with earlier runs: summaries, reports, or folders of them, between commas
     #[arg(long, value_name = "FILES", value_delimiter = ',')]
     pub(crate) baseline: Vec<PathBuf>,
@@ -77,9 +82,11 @@ pub(crate) struct Report {
 
 impl Shown {
     /// How much is wanted of a job while it runs.
-    pub(crate) const fn extent(&self, quiet: bool) -> Extent {
+    pub(crate) fn extent(&self, quiet: bool) -> Extent {
+        let prints = self.out.iter().any(|out| out.parts().is_ok_and(|(_, place)| place == "-"));
         match (quiet, self.no_tui) {
             (true, _) => Extent::Quiet,
+            (false, _) if prints => Extent::Lines,
             (false, true) => Extent::Line,
             (false, false) => Extent::Screen,
         }

@@ -100,6 +100,11 @@ impl Client {
         self.patience
     }
 
+    /// The same, as patient as with a job that is known to run.
+    pub(crate) fn of_running_job(self) -> Self {
+        Self { patience: self.patience_with_job, ..self }
+    }
+
     /// What a path says in JSON.
     ///
     /// # Errors

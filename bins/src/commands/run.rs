@@ -3,6 +3,7 @@
 //! The first signal cancels the job, the second also what is `when: always`, and the partial
 //! summary is still printed; the third ends the process at once.
 
+use std::mem::take;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -10,6 +11,7 @@ use hyperscale_core::api::{Command, Refusal, Reply};
 use hyperscale_core::ids::JobId;
 use hyperscale_core::plan::raw::Changes;
 use hyperscale_core::plan::{Draws, Workflow};
+use hyperscale_runtime::api::readings::Followed;
 use hyperscale_runtime::api::{self, view};
 use hyperscale_runtime::boot;
 use hyperscale_runtime::calls::{CallError, Gate};
@@ -28,6 +30,7 @@ use crate::live::{Extent, Live};
 use crate::nodes::Local;
 use crate::output;
 use crate::plan_file::PlanFile;
+use crate::relay::Relay;
 
 /// How long the gate may take until it can commit.
 const READY_WITHIN: Duration = Duration::from_secs(10);
@@ -44,11 +47,12 @@ pub(super) async fn plan(args: &args::Run, color: bool) -> Result<Exit, Failure>
     let file = PlanFile::read(&args.plan, &given)?;
     let known = hyperscale_runtime::load::check_secrets(&file.plan);
     known.map_err(|message| Failure::new(Exit::Invalid, message))?;
-    let closing = Closing::prepare(&args.shown, color)?;
+    let mut closing = Closing::prepare(&args.shown, color)?;
     let is_told = args.once || args.http_debug.is_some();
     let most = if is_told { Extent::Lines } else { Extent::Screen };
     let extent = args.shown.extent(args.quiet || args.once).min(most);
-    let (summary, exit) = run(file, &args.local, Live::new(extent, color)).await?;
+    let (live, relay) = (Live::new(extent, color), take(&mut closing.relay));
+    let (summary, exit) = run(file, &args.local, live, relay).await?;
     let advice = "Requests that fail, with their answers: --http-debug=failed";
     let closing = closing.advising([(has_failures(&summary) && !is_told).then_some(advice)]);
     closing.close(&summary, if args.once { strictly(&summary, exit) } else { exit })
@@ -57,9 +61,9 @@ pub(super) async fn plan(args: &args::Run, color: bool) -> Result<Exit, Failure>
 /// `bench URL`.
 pub(super) async fn bench(args: &args::Bench, color: bool) -> Result<Exit, Failure> {
     let file = super::bench::plan_file(args)?;
-    let closing = Closing::prepare(&args.shown, color)?;
+    let mut closing = Closing::prepare(&args.shown, color)?;
     let live = Live::new(args.shown.extent(args.quiet), color);
-    let (summary, exit) = run(file, &args.local, live).await?;
+    let (summary, exit) = run(file, &args.local, live, take(&mut closing.relay)).await?;
     let open = count_of(&summary.results.metrics, "http_reqs_interrupted");
     let advice = [
         has_failures(&summary).then_some("One request with its answer: hyperscale ping URL"),
@@ -73,7 +77,8 @@ pub(super) async fn bench(args: &args::Bench, color: bool) -> Result<Exit, Failu
 pub(super) async fn ping(args: &args::Request) -> Result<Exit, Failure> {
     let local = args::Local { cores: Some(1), ..args::Local::default() };
     let live = Live::new(Extent::Quiet, false);
-    let (summary, exit) = run(super::bench::ping_file(args)?, &local, live).await?;
+    let (summary, exit) =
+        run(super::bench::ping_file(args)?, &local, live, Relay::default()).await?;
     if summary.results.errors.is_empty() && !summary.reason.is_empty() {
         return Err(Failure::other(summary.reason));
     }
@@ -95,6 +100,7 @@ async fn run(
     file: PlanFile,
     local: &args::Local,
     progress: Live,
+    relay: Relay,
 ) -> Result<(Summary, Exit), Failure> {
     forecast::fits(&file.plan)?;
     if progress.extent() > Extent::Quiet {
@@ -104,7 +110,8 @@ async fn run(
     let interrupt = Interrupt::listen(2)?;
     let mut cluster = Local::start(local, &file.files)?;
     let (_api, scale) = open(&file, local.address, cluster.gate()).await?.unzip();
-    let mut running = Running { gate: cluster.gate(), interrupt, progress, cancels: 0, scale };
+    let mut running =
+        Running { gate: cluster.gate(), interrupt, progress, cancels: 0, scale, relay };
     let outcome = tokio::select! {
         biased;
         failed = cluster.failed() => Err(failed),
@@ -114,6 +121,7 @@ async fn run(
     let mut summary = outcome?;
     summary.metadata.machine = Some(doctor::machine());
     let stats = api::stats::of(cluster.gate(), &summary.config.job, summary.window_width()).await;
+    running.relay.finish(&mut summary).await;
     let exit = Exit::of(&summary, running.cancels > 0);
     Ok((summary.with_windows(stats), exit))
 }
@@ -167,6 +175,7 @@ struct Running {
     cancels: u32,
     /// What follows the job's id in the command that changes a number of VUs.
     scale: Option<String>,
+    relay: Relay,
 }
 
 impl Running {
@@ -195,11 +204,14 @@ impl Running {
     ) -> Result<(), Failure> {
         let mut look = tokio::time::interval(LOOK_EVERY);
         let interrupt = self.interrupt.clone();
+        let (source, tell) = Followed::new(self.gate.clone(), job);
+        self.relay.start(source);
         loop {
             tokio::select! {
                 update = live.recv() => match update {
                     Ok((of, update)) if of == job => {
                         self.progress.on_update(view::Job::from(&*update.view));
+                        tell.send_replace(Some(update.clone()));
                         if update.view.status.is_terminal() {
                             return Ok(());
                         }

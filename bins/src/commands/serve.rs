@@ -28,6 +28,7 @@ use crate::client::{self, PORT};
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
+use crate::relay;
 use crate::service::{self, Service};
 
 /// The join token that is printed ends up in logs and histories.
@@ -55,6 +56,7 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     }
     let (monitor, probes) = (Monitor::default(), SocketAddr::new(listen, port + PROBES));
     monitor.on_obstacle(Some("it has not joined a cluster yet".to_owned()));
+    let outputs = relay::of_gate(&args.out, &monitor)?;
     let mut service = Service::start(&monitor, Some(probes).filter(|_| !args.no_start)).await?;
     let state = match known {
         _ if args.new || args.recover => found(args, &folder, newcomer, known).await?,
@@ -78,11 +80,12 @@ pub(super) async fn serve(args: &Serve) -> Result<Exit, Failure> {
     }
     let (cores, sources) = (args.cores.unwrap_or_else(available_cores), args.local_ips.clone());
     let work = Work { cores, sources: sources.unwrap_or_default(), is_ephemeral: args.ephemeral };
-    let agent = Agent::new(folder, state, work, monitor);
+    let agent = Agent::new(folder, state, work, monitor).feeding(outputs.clone());
     let mut running = std::pin::pin!(agent.run(service.stopped()));
     loop {
         tokio::select! {
             end = &mut running => {
+                relay::close(&outputs).await;
                 if end? == End::Removed {
                     tracing::info!("this machine is removed, and its folder is emptied");
                 }

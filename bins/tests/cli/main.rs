@@ -13,6 +13,7 @@ mod https;
 mod mistakes;
 mod network;
 mod output;
+mod outputs;
 mod recordings;
 mod reports;
 mod server;

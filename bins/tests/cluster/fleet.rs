@@ -223,7 +223,7 @@ impl Fleet {
         self.dir.path().join(format!("m{machine}"))
     }
 
-    fn command(&self, machine: u16) -> Command {
+    pub(crate) fn command(&self, machine: u16) -> Command {
         let mut command = self.network.command(Self::node(machine), "sh");
         command.args([
             "-c",

@@ -4,7 +4,7 @@
 //!
 //! Run with `cargo test --release -p hyperscale --test figures -- WHAT..`,
 //! where WHAT is any of `nobody`, `managerleader`, `owninggate`, `worker`, `datacenter`, `hammer`,
-//! `history`, `chaos`; everything by default. A promise that does not hold ends it with an error.
+//! `history`, `sinks`, `chaos`; everything by default. A promise that does not hold ends it with an error.
 //! With `HYPERSCALE_PLAIN=1` clusters of files do without TLS.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
@@ -32,6 +32,7 @@ shared! {
 mod chaos;
 mod drive;
 mod history;
+mod sinks;
 
 use std::process::ExitCode;
 
@@ -66,6 +67,9 @@ fn main() -> ExitCode {
     }
     if is_wanted("history") {
         taken(history::take());
+    }
+    if is_wanted("sinks") {
+        taken(sinks::take());
     }
     if is_wanted("chaos") {
         taken(Ok(chaos::take()));

@@ -34,6 +34,7 @@ use tokio::sync::watch;
 use crate::load::sources::Sources;
 use crate::monitor::Monitor;
 use crate::node::NodeError;
+use crate::outputs::Outputs;
 use crate::store::StoreError;
 use crate::trust::{RoleName, TrustError};
 use liaison::Liaison;
@@ -46,6 +47,7 @@ pub struct Agent {
     stage: watch::Sender<Stage>,
     monitor: Monitor,
     work: Work,
+    outputs: Outputs,
 }
 
 /// How its worker makes load.
@@ -116,7 +118,13 @@ impl Agent {
     /// The machine that a folder has.
     pub fn new(folder: Folder, state: State, work: Work, monitor: Monitor) -> Self {
         let (state, stage) = (watch::Sender::new(state), watch::Sender::new(Stage::Serving));
-        Self { folder: Arc::new(folder), state, stage, monitor, work }
+        Self { folder: Arc::new(folder), state, stage, monitor, work, outputs: Outputs::default() }
+    }
+
+    /// The same, whose gate gives every job to these while it has one.
+    #[must_use]
+    pub fn feeding(self, outputs: Outputs) -> Self {
+        Self { outputs, ..self }
     }
 
     /// Runs until it has drained after `stop`, or is removed.

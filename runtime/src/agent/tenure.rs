@@ -189,7 +189,8 @@ async fn open_api(
     let authority = state.issued.authority.clone().map(|authority| (state.cluster, authority));
     let identity = me.identity.clone().ok_or(NodeError::Died)?;
     let guard = Some(Guard { identity, root: None, authority });
-    let site = Site { guard, monitor: agent.monitor.clone(), ..Site::default() };
+    let (monitor, outputs) = (agent.monitor.clone(), agent.outputs.clone());
+    let site = Site { guard, monitor, outputs, ..Site::default() };
     let ((stop, mut stopped), stage, asked) =
         (oneshot::channel(), agent.stage.clone(), gate.clone());
     let shutdown = async move {

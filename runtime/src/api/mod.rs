@@ -20,6 +20,7 @@ pub mod machines;
 mod plan;
 mod probes;
 mod problem;
+pub mod readings;
 mod shares;
 pub mod stats;
 mod updates;
@@ -46,6 +47,7 @@ use tokio::sync::watch;
 use crate::calls::Gate;
 use crate::door::Caps;
 use crate::monitor::Monitor;
+use crate::outputs::Outputs;
 use crate::trust::{Authority, Identity};
 use access::{Known, Need};
 use caller::Caller;
@@ -85,6 +87,8 @@ pub struct Site {
     pub hosts: Vec<String>,
     /// The nodes of its process.
     pub monitor: Monitor,
+    /// Where the numbers of every job go that its gate owns.
+    pub outputs: Outputs,
 }
 
 /// What secures an API.
@@ -136,6 +140,7 @@ pub async fn serve(
         tokio::select! {
             () = shutdown => {}
             () = access::keep(&api, &learn), if api.site.guard.is_some() => {}
+            () = readings::hand_on(&api), if !api.site.outputs.is_empty() => {}
         }
         stop.send_replace(true);
     };
@@ -168,6 +173,8 @@ fn routes() -> Vec<Route> {
         route(M::GET, "/v1/jobs/{id}/stats", viewer, stats::stats),
         route(M::GET, "/v1/jobs/{id}/explain", viewer, jobs::explain),
         route(M::GET, "/v1/jobs/{id}/updates", viewer, updates::follow),
+        route(M::GET, "/v1/jobs/{id}/reading", viewer, readings::reading),
+        route(M::GET, "/v1/metrics", viewer, readings::scrape),
         route(M::PUT, "/v1/files/{sha256}", operator, files::put),
         route(M::GET, "/v1/cluster", Need::Glance, cluster),
         route(M::GET, "/v1/stale/jobs", Need::Glance, jobs::stale),

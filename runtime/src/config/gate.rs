@@ -16,6 +16,7 @@ use super::judgement::{HealthFile, MembershipFile};
 use super::security::{self, TlsFile};
 use super::shared::{self, ConsensusFile, PeerFile};
 use super::{Common, NodeFile};
+use crate::outputs::Wanted;
 use crate::transport::Dial;
 use crate::trust::RoleName;
 
@@ -79,6 +80,9 @@ pub struct GateFile {
     pub environment: String,
     /// Write what happens into this file, one JSON object a line.
     pub event_log: Option<PathBuf>,
+    /// Where the numbers of every job go that this gate owns, each as `--out` takes it.
+    #[serde(default)]
+    pub outputs: Vec<Wanted>,
     /// What the gate takes from clients; the same for every gate.
     #[serde(default)]
     pub admission: AdmissionFile,

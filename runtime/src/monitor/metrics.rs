@@ -14,6 +14,7 @@ use prometheus_client::registry::Registry;
 
 use super::Watched;
 use crate::driver::{Pulse, Reading};
+use crate::outputs::Delivery;
 use crate::transport::{Cause, Endpoint};
 
 type Labels = Vec<(&'static str, String)>;
@@ -88,6 +89,7 @@ impl Collector for Watched {
             "Machines that this gate does not hear.",
             Vec::from_iter(silent),
         )?;
+        outputs(out, &self.outputs.deliveries())?;
 
         let mut of_nodes = |name: &str, help, series: &dyn Fn(&Seen<'_>) -> Vec<Series>| {
             family(out, name, help, nodes.iter().flat_map(series).collect())
@@ -140,6 +142,16 @@ impl Seen<'_> {
         labels.push((label, format!("{of:?}").to_lowercase()));
         (labels, metric)
     }
+}
+
+/// By their places among the outputs: where they go is a name.
+fn outputs(out: &mut DescriptorEncoder<'_>, all: &[Delivery]) -> fmt::Result {
+    let counts = |of: fn(&Delivery) -> u64| {
+        let labels = |at: usize| vec![("output", at.to_string()), ("kind", all[at].kind.clone())];
+        all.iter().enumerate().map(|(at, one)| (labels(at), count(of(one)))).collect()
+    };
+    family(out, "output_sent", "Rows, writes or files that an output took.", counts(|of| of.sent))?;
+    family(out, "output_dropped", "Those that it will never get.", counts(|of| of.dropped))
 }
 
 fn family(

@@ -13,6 +13,7 @@ use hyperscale_core::vitals::Vitals;
 
 use crate::driver::{Pulse, Reading};
 use crate::node::Running;
+use crate::outputs::Outputs;
 use crate::transport::Endpoint;
 use crate::trust::RoleName;
 
@@ -35,6 +36,7 @@ struct Watched {
     displaced: u64,
     /// Machines of the roster that this one's gate does not hear.
     silent: Option<usize>,
+    outputs: Outputs,
 }
 
 impl Monitor {
@@ -75,6 +77,11 @@ impl Monitor {
     /// Why the process is not ready, whatever its nodes say; `None` takes that back.
     pub fn on_obstacle(&self, obstacle: Option<String>) {
         self.lock().obstacle = obstacle;
+    }
+
+    /// Shows how these do.
+    pub fn watch_outputs(&self, outputs: Outputs) {
+        self.lock().outputs = outputs;
     }
 
     pub(crate) fn on_answered(&self, status: u16) {

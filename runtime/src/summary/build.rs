@@ -55,6 +55,7 @@ impl Summary {
                 workflows: named(result).map(|(name, one)| workflow(&name, one)).collect(),
             },
             cluster: cluster(result),
+            outputs: Vec::new(),
         }
     }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::count::Count;
 use crate::api::stats::Window;
 use crate::api::view::Times;
+use crate::outputs::Delivery;
 
 /// A finished job.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -29,6 +30,9 @@ pub struct Summary {
     pub results: Results,
     /// Who did it, and what is missing.
     pub cluster: Cluster,
+    /// What became of the outputs of the command that made this.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outputs: Vec<Delivery>,
 }
 
 /// When and by what a summary was made.

@@ -10,6 +10,7 @@ use super::format::{coverage, duration_ms, percent, seconds, short};
 use super::requests::{Requests, count_of, trend_of};
 use super::sheet::Tone;
 use super::trend::columns;
+use crate::outputs::Delivery;
 
 impl Summary {
     /// The verdict in a line, by the order of exit codes. It is good only if thresholds say so or
@@ -79,6 +80,7 @@ impl Summary {
         let reason = Some(&self.reason).filter(|reason| !reason.is_empty());
         let mut all: Vec<_> = reason.map(|why| format!("reason: {why}")).into_iter().collect();
         all.extend(self.saturation());
+        all.extend(self.shortfalls());
         for Workflow { name, status, reason, ended_early, .. } in &self.results.workflows {
             if let Some(why) = ended_early {
                 all.push(format!("{name} ended before its time: {}", why.replace('_', " ")));
@@ -89,6 +91,11 @@ impl Summary {
             }
         }
         all
+    }
+
+    /// What outputs lack.
+    pub fn shortfalls(&self) -> impl Iterator<Item = String> {
+        self.outputs.iter().filter_map(Delivery::shortfall)
     }
 
     /// That the generator was at its limit, if it was.

@@ -13,6 +13,8 @@ mod count;
 mod document;
 mod findings;
 mod format;
+mod junit;
+mod markdown;
 mod metrics;
 mod requests;
 mod sheet;

@@ -185,6 +185,14 @@ fn the_text_is_golden() {
 }
 
 #[test]
+fn junit_and_markdown_are_golden_with_a_name_that_means_something_in_both() {
+    let mut summary = summary();
+    summary.results.workflows[0].steps[0].name = "<a href=\"x\">|`&\x1b".to_owned();
+    check_golden("junit.xml", &summary.junit());
+    check_golden("summary.md", &summary.markdown());
+}
+
+#[test]
 fn the_document_is_golden_and_reads_back_to_the_same_text() {
     let summary = summary();
     let text = serde_json::to_string_pretty(&summary).expect("serialises");

@@ -77,7 +77,7 @@ impl Page {
                 self.datacenter(datacenter)?;
             }
         }
-        if let Some(text) = summary.saturation() {
+        for text in summary.saturation().into_iter().chain(summary.shortfalls()) {
             let text = self.paint(&text, false);
             writeln!(self.out, "  {text}")?;
         }

@@ -17,7 +17,7 @@ pub use authority::{Authority, Credentials};
 pub use identity::Identity;
 pub use secret::{Pin, Secret};
 pub use subject::{RoleName, Subject};
-pub use verifier::{Anchor, client_of_gates};
+pub use verifier::{Anchor, client_of_gates, client_of_others};
 
 use std::sync::Arc;
 

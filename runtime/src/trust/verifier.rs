@@ -59,6 +59,21 @@ pub fn client_of_gates(anchor: Anchor) -> Result<reqwest::ClientBuilder, TrustEr
     Ok(reqwest::Client::builder().tls_backend_preconfigured(config))
 }
 
+/// A client of servers outside the cluster. `with_roots`: it believes whom this machine believes,
+/// which takes some milliseconds to read; else nobody.
+///
+/// # Errors
+/// This build has no TLS.
+pub fn client_of_others(with_roots: bool) -> Result<reqwest::ClientBuilder, TrustError> {
+    let mut roots = RootCertStore::empty();
+    if with_roots {
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    }
+    let builder = ClientConfig::builder_with_provider(provider());
+    let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
+    Ok(reqwest::Client::builder().tls_backend_preconfigured(builder.with_no_client_auth()))
+}
+
 pub(super) fn client(
     anchor: Anchor,
     role: Option<RoleName>,

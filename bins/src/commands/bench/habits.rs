@@ -40,7 +40,7 @@ const OTHERS: &[(&str, &str)] = &[
 const OF_PLANS: &[(&str, &str)] = &[
     ("-c", "`--vus`"),
     ("-n", "`--iterations`"),
-    ("-o", "`--summary-export FILE`, or `--report FILE`"),
+    ("-o", "`--out KIND=WHERE`"),
     ("-s", "`stages` in the plan, which may be `${env.STAGES}`"),
     ("-z", "`--duration`"),
     ("--fail-if-worse", "`--summary-export FILE`, then `hyperscale compare --fail-if-worse`"),
@@ -48,7 +48,6 @@ const OF_PLANS: &[(&str, &str)] = &[
     ("--insecure-skip-tls-verify", "`insecure_skip_tls_verify: true` in the plan"),
     ("--json", "`--summary json`"),
     ("--no-summary", "`--summary disabled`"),
-    ("--out", "`--summary-export FILE`, or `--report FILE`"),
     ("--stage", "`stages` in the plan, which may be `${env.STAGES}`"),
     ("--tag", "`tags` in the plan"),
 ];

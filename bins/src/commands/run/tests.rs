@@ -6,7 +6,7 @@ use crate::fake;
 fn running(gate: Gate) -> (tokio::sync::watch::Sender<u32>, Running) {
     let (asked, interrupt) = Interrupt::manual();
     let progress = Live::new(Extent::Quiet, false);
-    (asked, Running { gate, interrupt, progress, cancels: 0, scale: None })
+    (asked, Running { gate, interrupt, progress, cancels: 0, scale: None, relay: Relay::default() })
 }
 
 fn submitted() -> Option<Reply> {

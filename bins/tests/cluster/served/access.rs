@@ -14,7 +14,13 @@ use crate::fleet::{Fleet, LIMIT};
 use crate::harness::{Small, until};
 
 /// Status and body of one request to the gate of machine 0.
-fn call(fleet: &Fleet, token: &str, method: &str, path: &str, body: &Value) -> (u16, String) {
+pub(super) fn call(
+    fleet: &Fleet,
+    token: &str,
+    method: &str,
+    path: &str,
+    body: &Value,
+) -> (u16, String) {
     let own = fs::read_to_string(fleet.folder(0).join("machine.json")).unwrap();
     let own: Secret =
         serde_json::from_str::<Value>(&own).unwrap()["secret"].as_str().unwrap().parse().unwrap();
