@@ -6,8 +6,9 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::SystemTime;
 
-use hyperscale_runtime::summary::{Summary, count_of};
+use hyperscale_runtime::summary::{Summary, count_of, rfc3339};
 use serde_json::Value;
 
 use super::server::Server;
@@ -40,7 +41,7 @@ fn answering(status: u16) -> Server {
 fn lines_add_up_to_what_the_target_saw_and_documents_have_the_thresholds() {
     let (folder, target) = (tempfile::tempdir().unwrap(), answering(200));
     let outs = ["json=-", "csv=seconds.csv", "junit=junit.xml", "markdown=summary.md"];
-    let mut command = command(folder.path(), &target, &outs);
+    let (mut command, began) = (command(folder.path(), &target, &outs), rfc3339(SystemTime::now()));
     let output = command.args(["--summary", "disabled"]).output().unwrap();
     let (summary, seen) = (summary(folder.path(), &output), target.requests().len() as u64);
     let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
@@ -51,6 +52,8 @@ fn lines_add_up_to_what_the_target_saw_and_documents_have_the_thresholds() {
     let windows = summary.results.workflows[0].windows.iter();
     assert_eq!(requests, Vec::from_iter(windows.map(|window| window.requests)));
     assert_eq!([requests.iter().sum(), count_of(&summary.results.metrics, "http_reqs")], [seen; 2]);
+    let times = Vec::from_iter(lines.iter().map(|line| line["time"].as_str().unwrap()));
+    assert!(times.is_sorted() && times[0] > began.as_str(), "{began}: {times:?}");
     let csv = read("seconds.csv");
     let column = Vec::from_iter(csv.lines().map(|row| row.split(',').nth(9).unwrap()));
     assert_eq!(column.join(" "), format!("requests {requests:?}").replace(['[', ']', ','], ""));

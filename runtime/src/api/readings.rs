@@ -15,6 +15,7 @@ use axum::response::{IntoResponse, Response};
 use hyperscale_core::api::{Admin, AdminReply, Command, JobSummary, JobView, Reply, Update};
 use hyperscale_core::ids::JobId;
 use hyperscale_core::report::JobStatus;
+use hyperscale_core::time::WallTime;
 use serde::Deserialize;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
@@ -48,6 +49,7 @@ pub struct Followed {
     job: JobId,
     updates: watch::Receiver<Option<Arc<Update>>>,
     tenant: Option<String>,
+    since: WallTime,
 }
 
 #[derive(Deserialize)]
@@ -60,7 +62,7 @@ impl Followed {
     /// With the place for its updates.
     pub fn new(gate: Gate, job: JobId) -> (Self, Updates) {
         let (api, (tell, updates)) = (Api::new(gate, Site::default()), watch::channel(None));
-        (Self { api, job, updates, tenant: None }, tell)
+        (Self { api, job, updates, tenant: None, since: clock::wall() }, tell)
     }
 
     /// Gives the job to the outputs of a gate.
@@ -84,13 +86,13 @@ impl Source for Followed {
             let news = timeout(ASK_AFTER, self.updates.changed()).await;
             if matches!(news, Ok(Ok(()))) {
                 let update = self.updates.borrow_and_update().clone().filter(|of| !of.moved)?;
-                break Reading::of(&update.view, with_series);
+                break Reading::of(&update.view, with_series, self.since);
             }
             // Whoever brought the updates has learnt of the end in another way.
             let is_alone = news.is_ok();
             match self.api.owned(self.job).await {
                 Ok(view) if view.status.is_terminal() || !is_alone => {
-                    break Reading::of(&view, with_series);
+                    break Reading::of(&view, with_series, self.since);
                 }
                 Err(problem) if !is_alone && problem.gate.is_none() && problem.status != 410 => {}
                 _ => return None,
@@ -127,7 +129,7 @@ pub(super) async fn reading(
     Query(asked): Query<Asked>,
 ) -> Answer<Json<Reading>> {
     let view = api.owned(jobs::job_id(&id)?).await?;
-    Ok(Json(Reading::of(&view, asked.series)))
+    Ok(Json(Reading::of(&view, asked.series, WallTime::default())))
 }
 
 pub(super) async fn scrape(api: Api) -> Answer<Response> {
@@ -146,7 +148,7 @@ pub(super) async fn scrape(api: Api) -> Answer<Response> {
     let mut readings = Vec::new();
     for job in shown {
         let mut reading = match api.owned(job.job).await {
-            Ok(view) => Reading::of(&view, true),
+            Ok(view) => Reading::of(&view, true, WallTime::default()),
             // It is another gate's, or between two.
             Err(problem) if problem.gate.is_some() || problem.kind.ends_with(":not-ready") => {
                 continue;

@@ -1,13 +1,14 @@
 //! One job on its way to the sinks: a row when a window closes, all series every five seconds and
 //! at the end.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::rows::{self, Row, Rows};
-use super::series::Value;
+use super::series::{Labels, Series, Value};
 use super::sink::Parcel;
 use super::{Kind, Outputs, Reading, otlp, remote_write};
 use crate::api::stats::JobStats;
@@ -36,12 +37,15 @@ pub(super) struct Feed<'a> {
     writes_at: Instant,
     /// The time of the last samples, and what their counters added up to.
     written: (u64, f64),
+    /// The series that have been written.
+    known: BTreeSet<(String, Labels)>,
 }
 
 impl<'a> Feed<'a> {
     pub(super) fn new(outputs: &'a Outputs) -> Self {
         let (rows, now) = (Rows::default(), Instant::now());
-        Self { outputs, rows, catches_up_at: now, writes_at: now, written: (0, 0.0) }
+        let (written, known) = ((0, 0.0), BTreeSet::new());
+        Self { outputs, rows, catches_up_at: now, writes_at: now, written, known }
     }
 
     pub(super) async fn follow(mut self, source: &mut impl Source) -> bool {
@@ -101,10 +105,15 @@ impl<'a> Feed<'a> {
         let at = job.time_of(job.measured_until).clamp(now.saturating_sub(AGE_MAX), now);
         let at = at.max(before + 1);
         (self.written, self.writes_at) = ((at, counted), Instant::now() + WRITE_EVERY);
+        // A rate takes two samples: without a zero before it, one burst of errors would be in none.
+        let is_new = |of: &&Series| self.known.insert((of.name.clone(), of.labels.clone()));
+        let zeros = job.series.iter().filter(is_new).filter_map(Series::zero);
+        let zeros = Vec::from_iter(zeros.filter(|_| before > 0));
+        let samples = [(&*zeros, before), (&*job.series, at)];
         for sink in self.outputs.of(Kind::is_server) {
             let body = match sink.kind {
-                Kind::Otlp => otlp::body(job, at),
-                kind => remote_write::body(job, at, kind == Kind::Prometheus),
+                Kind::Otlp => otlp::body(job, &samples),
+                kind => remote_write::body(job, &samples, kind == Kind::Prometheus),
             };
             sink.offer(Parcel { is_interim: !job.terminal, ..Parcel::new(body, 1) });
         }

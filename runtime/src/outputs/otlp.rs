@@ -1,22 +1,25 @@
 //! OpenTelemetry's metrics as binary protobuf: an `ExportMetricsServiceRequest`, cumulative.
 //! Names and units are such that a translation to Prometheus gives the names of remote write.
 
+use std::collections::BTreeMap;
+
 use super::Reading;
 use super::exponential::SCALE;
 use super::protobuf::{Message, after_varint, message};
-use super::series::{BYTES, SECONDS, Series, Value};
+use super::series::{BYTES, SECONDS, Samples, Series, Value};
 
 const CUMULATIVE: u64 = 2;
 
-/// All series of a job at a millisecond since 1970.
-pub(super) fn body(job: &Reading, at: u64) -> Vec<u8> {
+/// Samples of a job, oldest first.
+pub(super) fn body(job: &Reading, samples: &[Samples<'_>]) -> Vec<u8> {
     let mut scope = message();
     scope.nested(1, message().text(1, "hyperscale").text(2, env!("CARGO_PKG_VERSION")));
-    for family in job.series.chunk_by(|one, next| one.name == next.name) {
-        let (Series { name, unit, value, .. }, mut data) = (&family[0], message());
-        for series in family {
-            data.nested(1, &point(job, series, at));
-        }
+    let mut families = BTreeMap::<&str, (&Series, Message)>::new();
+    for (series, at) in samples.iter().flat_map(|(all, at)| all.iter().map(|of| (of, *at))) {
+        let (_, data) = families.entry(&series.name).or_insert((series, message()));
+        data.nested(1, &point(job, series, at));
+    }
+    for (Series { name, unit, value, .. }, mut data) in families.into_values() {
         let unit = match unit.as_str() {
             SECONDS => "s",
             BYTES => "By",

@@ -44,8 +44,11 @@ pub(super) struct Newest {
 }
 
 impl Reading {
-    pub(crate) fn of(job: &JobView, with_series: bool) -> Self {
-        let millis = |time: WallTime| time.since_1970().unwrap_or_default().as_millis() as u64;
+    /// The gate of `run` does not know the time of day: `since` stands for the times that it lacks.
+    pub(crate) fn of(job: &JobView, with_series: bool, since: WallTime) -> Self {
+        let millis = |time: WallTime| Some(time.since_1970().or(since.since_1970())?.as_millis());
+        let [submitted, started] = [job.times.submitted, job.times.started].map(millis);
+        let dated = submitted.map(|at| timestamp(at as u64) + "-").unwrap_or_default();
         let workflows = job.workflows.iter().filter_map(|view| {
             let window = job.windows.iter().find(|window| window.workflow == view.workflow);
             Some(Newest {
@@ -58,10 +61,10 @@ impl Reading {
         Self {
             id: job.job.to_string(),
             name: job.name.clone(),
-            testid: format!("{}-{}", timestamp(millis(job.times.submitted)), job.job),
+            testid: format!("{dated}{}", job.job),
             tenant: None,
             terminal: job.status.is_terminal(),
-            started_ms: millis(job.times.started),
+            started_ms: started.unwrap_or(0) as u64,
             measured_until: until.unwrap_or_default().as_secs_f64(),
             workflows: workflows.collect(),
             series: if with_series || job.status.is_terminal() {

@@ -4,16 +4,16 @@
 use super::Reading;
 use super::exponential::{Exponential, SCALE};
 use super::protobuf::{Message, message, varint, zigzag};
-use super::series::{Labels, Value};
+use super::series::{Labels, Samples, Value};
 
 /// The longest literal whose length fits two bytes.
 const LITERAL_BYTES_MAX: usize = 1 << 16;
 const LITERAL_OF_TWO_BYTES: u8 = 61 << 2;
 
-/// All series of a job at a millisecond since 1970.
-pub(super) fn body(job: &Reading, at: u64, is_native: bool) -> Vec<u8> {
+/// Samples of a job, oldest first.
+pub(super) fn body(job: &Reading, samples: &[Samples<'_>], is_native: bool) -> Vec<u8> {
     let mut request = message();
-    for series in &job.series {
+    for (series, at) in samples.iter().flat_map(|(all, at)| all.iter().map(|of| (of, *at))) {
         let (name, labels) = (series.family(), job.labels(series));
         if let (Value::Histogram(histogram), true) = (&series.value, is_native) {
             request.nested(1, time_series(name, labels).nested(4, &native(histogram, at)));

@@ -18,6 +18,9 @@ pub(super) const BYTES: &str = "bytes";
 
 pub(super) type Labels = Vec<(String, String)>;
 
+/// Series as they were at a millisecond since 1970.
+pub(super) type Samples<'a> = (&'a [Series], u64);
+
 /// One series of a job, now.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(super) struct Series {
@@ -45,7 +48,7 @@ struct Sums(BTreeMap<(String, &'static str, Labels), Value>);
 
 type Pairs<'a> = [(&'a str, &'a str)];
 
-/// All series of a job; those of one name follow each other.
+/// All series of a job.
 pub(super) fn of(job: &JobView) -> Vec<Series> {
     let mut sums = Sums::default();
     sums.gauge("job_running", &[], u8::from(!job.status.is_terminal()).into());
@@ -82,6 +85,16 @@ impl Series {
         let total = if matches!(self.value, Value::Counter(_)) { "_total" } else { "" };
         let link = if self.unit.is_empty() { "" } else { "_" };
         format!("{}{link}{}{total}", self.name, self.unit)
+    }
+
+    /// What it was before it counted anything; a gauge was nothing.
+    pub(super) fn zero(&self) -> Option<Self> {
+        let value = match self.value {
+            Value::Counter(_) => Value::Counter(0.0),
+            Value::Histogram(_) => Value::Histogram(Exponential::default()),
+            Value::Gauge(_) => return None,
+        };
+        Some(Self { value, ..self.clone() })
     }
 
     /// It as plain numbers: for each an ending of its name, and a bucket's bound.
