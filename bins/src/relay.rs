@@ -8,7 +8,7 @@ use hyperscale_runtime::monitor::Monitor;
 use hyperscale_runtime::outputs::{Delivery, Outputs, Reading, Source, Span, Wanted};
 use hyperscale_runtime::summary::Summary;
 use tokio::task::JoinSet;
-use tokio::time::{Interval, MissedTickBehavior, timeout};
+use tokio::time::{Instant, Interval, MissedTickBehavior, timeout};
 
 use crate::client::Client;
 use crate::failure::Failure;
@@ -68,8 +68,9 @@ impl Polled {
 }
 
 impl Source for Polled {
-    async fn next(&mut self, with_series: bool) -> Option<Reading> {
+    async fn next(&mut self, due: Option<Instant>) -> Option<Reading> {
         self.turns.tick().await;
+        let with_series = due.is_some_and(|due| due <= Instant::now());
         let path = format!("/v1/jobs/{}/reading?series={with_series}", self.job);
         let reading = self.client.read(&path).await;
         reading.inspect_err(|why| tracing::warn!(%why, "outputs get no more")).ok()

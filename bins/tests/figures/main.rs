@@ -4,8 +4,8 @@
 //!
 //! Run with `cargo test --release -p hyperscale --test figures -- WHAT..`,
 //! where WHAT is any of `nobody`, `managerleader`, `owninggate`, `worker`, `datacenter`, `hammer`,
-//! `history`, `sinks`, `chaos`; everything by default. A promise that does not hold ends it with an error.
-//! With `HYPERSCALE_PLAIN=1` clusters of files do without TLS.
+//! `history`, `sinks`, `chaos`; everything by default. A promise that does not hold ends it with
+//! an error. With `HYPERSCALE_PLAIN=1` clusters of files do without TLS.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 

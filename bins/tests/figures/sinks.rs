@@ -35,18 +35,19 @@ pub(crate) fn take() -> Result<String, String> {
     let servers = MOODS.map(|(_, mood)| runtime.block_on(serve(mood)));
     let mut outs = Vec::from_iter(servers.iter().map(|(url, _)| format!("prometheus={url}")));
     outs.extend(["otlp=http://127.0.0.1:9", "csv=/dev/full"].map(str::to_owned));
+    let lines_file = tempfile::NamedTempFile::new().unwrap();
+    outs.push(format!("json={}", lines_file.path().display()));
     let (curve, summary) = run(&target, "beside", &outs);
     lines.push(format!("with them: {curve}"));
 
     let confirmed = servers.map(|(_, confirmed)| confirmed.load(Ordering::Relaxed));
-    let windows = summary["results"]["workflows"][0]["windows"].as_array().unwrap();
-    let seconds = windows.last().unwrap()["until"].as_u64().unwrap();
+    let rows = std::fs::read_to_string(&lines_file).unwrap().lines().count() as u64;
     let names = MOODS.map(|(name, _)| name).into_iter().chain(["dead", "full"]);
     for (at, name) in names.enumerate() {
         let [sent, dropped] = ["sent", "dropped"].map(|of| summary["outputs"][at][of].as_u64());
         let (sent, dropped) = (sent.unwrap(), dropped.unwrap());
         let got = confirmed.get(at).copied().unwrap_or(0);
-        let all = if name == "full" { seconds } else { confirmed[0] };
+        let all = if name == "full" { rows } else { confirmed[0] };
         let line = format!("  {name}: {sent} sent and {dropped} dropped of {all}; it took {got}");
         if sent != got || sent + dropped != all {
             return Err(line);

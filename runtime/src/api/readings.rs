@@ -20,7 +20,7 @@ use serde::Deserialize;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::archive::Told;
 use super::stats::JobStats;
@@ -81,18 +81,19 @@ impl Followed {
 }
 
 impl Source for Followed {
-    async fn next(&mut self, with_series: bool) -> Option<Reading> {
+    async fn next(&mut self, due: Option<Instant>) -> Option<Reading> {
+        let with_series = || due.is_some_and(|due| due <= Instant::now());
         let mut reading = loop {
             let news = timeout(ASK_AFTER, self.updates.changed()).await;
             if matches!(news, Ok(Ok(()))) {
                 let update = self.updates.borrow_and_update().clone().filter(|of| !of.moved)?;
-                break Reading::of(&update.view, with_series, self.since);
+                break Reading::of(&update.view, with_series(), self.since);
             }
             // Whoever brought the updates has learnt of the end in another way.
             let is_alone = news.is_ok();
             match self.api.owned(self.job).await {
                 Ok(view) if view.status.is_terminal() || !is_alone => {
-                    break Reading::of(&view, with_series, self.since);
+                    break Reading::of(&view, with_series(), self.since);
                 }
                 Err(problem) if !is_alone && problem.gate.is_none() && problem.status != 410 => {}
                 _ => return None,

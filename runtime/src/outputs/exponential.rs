@@ -84,7 +84,8 @@ mod tests {
                 sum.add(&recorder.snapshot(), 1e-6);
             }
             let all = parts.concat();
-            let up_to = |bound: f64| all.iter().filter(|us| **us as f64 / 1e6 <= bound).count() as u64;
+            let seconds = || all.iter().map(|us| *us as f64 / 1e6);
+            let up_to = |bound: f64| seconds().filter(|value| *value <= bound).count() as u64;
             let bound = |bucket: i16| 2_f64.powf(f64::from(bucket) / 8.0);
             for (bucket, count) in (sum.first..).zip(&sum.counts) {
                 prop_assert_eq!(*count, up_to(bound(bucket)) - up_to(bound(bucket - 1)));

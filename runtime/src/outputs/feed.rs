@@ -14,8 +14,8 @@ use super::{Kind, Outputs, Reading, otlp, remote_write};
 use crate::api::stats::JobStats;
 use crate::clock;
 
-/// As k6 writes.
-const WRITE_EVERY: Duration = Duration::from_secs(5);
+/// Five seconds, as k6 writes: news that comes every second must not be missed by a hair.
+const WRITE_EVERY: Duration = Duration::from_millis(4_750);
 /// All windows cost a gate much more than the newest.
 const CATCH_UP_EVERY: Duration = Duration::from_secs(5);
 /// The time of a sample is at most so many milliseconds ago, whatever the gate's clock says.
@@ -24,7 +24,8 @@ const AGE_MAX: u64 = 30_000;
 /// Where a job is heard of: a gate in this process, or the API of a cluster.
 pub trait Source: Send {
     /// Waits for news of the job; `None` if there will be no more from here.
-    fn next(&mut self, with_series: bool) -> impl Future<Output = Option<Reading>> + Send;
+    /// It has its series if it comes at `due` or later.
+    fn next(&mut self, due: Option<Instant>) -> impl Future<Output = Option<Reading>> + Send;
 
     /// All its windows, as fine as they are kept; `None` if they cannot be had now.
     fn stats(&mut self) -> impl Future<Output = Option<JobStats>> + Send;
@@ -51,7 +52,7 @@ impl<'a> Feed<'a> {
     pub(super) async fn follow(mut self, source: &mut impl Source) -> bool {
         let [has_rows, has_servers] =
             [Kind::is_rows, Kind::is_server].map(|kind| self.outputs.of(kind).next().is_some());
-        while let Some(job) = source.next(has_servers && Instant::now() >= self.writes_at).await {
+        while let Some(job) = source.next(has_servers.then_some(self.writes_at)).await {
             if has_servers {
                 self.write(&job);
             }
@@ -79,6 +80,10 @@ impl<'a> Feed<'a> {
                 None => {}
             }
         }
+        if job.terminal && self.rows.is_empty() {
+            // Else a file would keep the lines of the run before.
+            self.outputs.of(Kind::is_rows).for_each(|sink| sink.offer(Parcel::new(Vec::new(), 0)));
+        }
     }
 
     fn offer(&self, rows: &[Row]) {
@@ -100,10 +105,8 @@ impl<'a> Feed<'a> {
         if job.series.is_empty() || (is_behind && !job.terminal) {
             return;
         }
-        // When they were measured: by the time of their arrival, an even rate would waver.
         let now = clock::wall().since_1970().unwrap_or_default().as_millis() as u64;
-        let at = job.time_of(job.measured_until).clamp(now.saturating_sub(AGE_MAX), now);
-        let at = at.max(before + 1);
+        let at = time_of(job, before, now);
         (self.written, self.writes_at) = ((at, counted), Instant::now() + WRITE_EVERY);
         // A rate takes two samples: without a zero before it, one burst of errors would be in none.
         let is_new = |of: &&Series| self.known.insert((of.name.clone(), of.labels.clone()));
@@ -117,5 +120,30 @@ impl<'a> Feed<'a> {
             };
             sink.offer(Parcel { is_interim: !job.terminal, ..Parcel::new(body, 1) });
         }
+    }
+}
+
+/// The time of the samples that follow those of `before`: when they were measured, since by their
+/// arrival an even rate would waver. All are milliseconds since 1970.
+fn time_of(job: &Reading, before: u64, now: u64) -> u64 {
+    // Measured time stands still through a warm-up, and between workflows.
+    let measured = Some(job.time_of(job.measured_until)).filter(|at| *at > before);
+    let at = measured.unwrap_or(before + WRITE_EVERY.as_millis() as u64);
+    at.clamp(now.saturating_sub(AGE_MAX), now).max(before + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_ascend_and_are_neither_old_nor_ahead_whatever_the_gate_says() {
+        let job =
+            |measured_until| Reading { started_ms: 100_000, measured_until, ..<_>::default() };
+        assert_eq!(time_of(&job(10.0), 105_000, 111_300), 110_000);
+        assert_eq!(time_of(&job(0.0), 105_000, 111_300), 109_750);
+        assert_eq!(time_of(&job(60.0), 105_000, 111_300), 111_300);
+        assert_eq!(time_of(&job(10.0), 0, 900_000), 900_000 - AGE_MAX);
+        assert_eq!(time_of(&job(10.0), 105_000, 50_000), 105_001);
     }
 }

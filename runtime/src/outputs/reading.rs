@@ -3,6 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use hyperscale_core::api::JobView;
+use hyperscale_core::stats::StepTotals;
 use hyperscale_core::time::WallTime;
 use serde::{Deserialize, Serialize};
 
@@ -37,8 +38,10 @@ pub struct Reading {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Newest {
     pub(super) name: String,
-    /// When its load started, in seconds since load of the job was let go.
+    /// When its plan time began, in seconds since load of the job was let go.
     pub(super) start: f64,
+    /// What its windows will add up to at least.
+    pub(super) requests: u64,
     /// Absent before the first, and once they are archived.
     pub(super) window: Option<Window>,
 }
@@ -51,9 +54,16 @@ impl Reading {
         let dated = submitted.map(|at| timestamp(at as u64) + "-").unwrap_or_default();
         let workflows = job.workflows.iter().filter_map(|view| {
             let window = job.windows.iter().find(|window| window.workflow == view.workflow);
+            let tried = view.totals.steps.iter().map(StepTotals::tried);
+            // `lived` begins only after a warm-up, and ends with what is measured.
+            let ran = match view.status.is_terminal() {
+                true => view.plan_time.elapsed(),
+                false => Duration::from_secs(view.second.into()),
+            };
             Some(Newest {
                 name: job.workflow_names.get(usize::from(view.workflow.get()))?.clone(),
-                start: view.lived.from.as_secs_f64(),
+                start: view.lived.until.saturating_sub(ran).as_secs_f64(),
+                requests: tried.fold(view.totals.warm_up.requests, u64::saturating_add),
                 window: window.map(Window::from),
             })
         });

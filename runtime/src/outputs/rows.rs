@@ -52,6 +52,11 @@ struct Written {
 }
 
 impl Rows {
+    /// Whether none has been made.
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.values().all(|written| written.until == 0)
+    }
+
     /// The newest windows as far as they plainly follow those written, and whether it takes all
     /// windows to go on.
     pub(super) fn on_reading(&mut self, job: &Reading) -> (Vec<Row>, bool) {
@@ -64,10 +69,11 @@ impl Rows {
                 // What is late in an incomplete one may have been in a window of another gate.
                 Some(of) if of.from == written.until && of.complete && !written.is_doubted => {
                     written.add(of);
-                    rows.push(row(job, &workflow.name, workflow.start, of));
+                    rows.push(row(job, &workflow.name, of));
                 }
                 Some(_) => (written.is_doubted, lacks) = (true, true),
             }
+            lacks |= job.terminal && written.counts[0] < workflow.requests;
         }
         (rows, lacks)
     }
@@ -85,8 +91,15 @@ impl Rows {
                     let new = if is_next { window.clone() } else { written.rest(&theirs, window) };
                     written.add(&new);
                     written.from = window.from;
-                    rows.push(row(job, &workflow.name, workflow.start, &new));
+                    rows.push(row(job, &workflow.name, &new));
                 }
+            }
+            // A gate that takes a job over as it ends may have all of it in seconds that are past.
+            if job.terminal && theirs.counts[0] > written.counts[0] {
+                let until = (workflow.duration.ceil() as u32).max(written.until.saturating_add(1));
+                let rest = written.rest(&theirs, &Window { until, ..Window::default() });
+                written.add(&rest);
+                rows.push(row(job, &workflow.name, &rest));
             }
             written.is_doubted = theirs.counts[0] != written.counts[0];
         }
@@ -136,7 +149,8 @@ pub(super) fn line(kind: Kind, row: &Row) -> String {
     format!("{{{}}}\n", Vec::from_iter(pairs).join(","))
 }
 
-fn row(job: &Reading, workflow: &str, start: f64, of: &Window) -> Row {
+fn row(job: &Reading, workflow: &str, of: &Window) -> Row {
+    let start = job.workflows.iter().find(|one| one.name == workflow).map_or(0.0, |one| one.start);
     [
         json!(timestamp(job.time_of(start + f64::from(of.until)))),
         json!(job.testid),
@@ -185,7 +199,7 @@ mod tests {
     }
 
     fn reading(newest: (u32, u32)) -> Reading {
-        let newest = Newest { name: "w".into(), start: 0.0, window: Some(window(newest)) };
+        let newest = Newest { name: "w".into(), window: Some(window(newest)), ..Newest::default() };
         Reading { workflows: vec![newest], ..Reading::default() }
     }
 
@@ -228,6 +242,16 @@ mod tests {
         assert_eq!(rows.on_reading(&reading((8, 9))), (vec![], true));
         assert_eq!(brief(&rows.on_stats(&reading((8, 9)), &late)), ["8 9 false 10 "]);
         assert_eq!(brief(&rows.on_reading(&reading((9, 10))).0), ["9 10 true 10 1.5"]);
+    }
+
+    #[test]
+    fn the_last_line_has_what_a_new_owner_counts_into_a_second_that_is_written() {
+        let (mut rows, mut end, mut all) = (Rows::default(), reading((0, 1)), stats(&[(0, 1)]));
+        rows.on_reading(&end);
+        (end.terminal, end.workflows[0].requests) = (true, 60);
+        (all.workflows[0].duration, all.workflows[0].windows[0].requests) = (6.0, 60);
+        assert_eq!(rows.on_reading(&end), (vec![], true));
+        assert_eq!(brief(&rows.on_stats(&end, &all)), ["1 6 false 50 "]);
     }
 
     #[test]

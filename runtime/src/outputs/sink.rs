@@ -203,12 +203,13 @@ impl Queue {
         loop {
             // One parcel alone may be of any size, or a wide job would have no output at all.
             let is_full = self.bytes > QUEUED_BYTES_MAX && self.waiting.len() > 1;
-            let at = match self.waiting.iter().position(|parcel| parcel.is_interim) {
-                Some(interim) if is_full || self.is_hurried => interim,
-                _ if is_full || self.is_closed => 0,
-                _ => return,
+            let interim = || self.waiting.iter().position(|parcel| parcel.is_interim);
+            let at = match () {
+                () if self.is_closed => Some(0),
+                () if is_full => interim().or(Some(0)),
+                () => self.is_hurried.then(interim).flatten(),
             };
-            let Some(parcel) = self.waiting.remove(at) else { return };
+            let Some(parcel) = at.and_then(|at| self.waiting.remove(at)) else { return };
             self.bytes -= parcel.bytes.len();
             self.on_dropped(parcel.items, parcel.is_interim);
         }

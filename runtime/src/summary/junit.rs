@@ -21,7 +21,8 @@ impl Summary {
             .map(|element| verdicts().filter(|(of, _)| *of == element).count());
         let (plan, tests, time) = (escaped(&self.config.name), cases.len(), self.config.duration);
         let counts = format!(
-            r#"name="{plan}" tests="{tests}" failures="{failures}" errors="{errors}" time="{time:.3}""#
+            "name=\"{plan}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"{errors}\" \
+             time=\"{time:.3}\""
         );
         let began = self.config.times.started_at.as_ref().unwrap_or(&self.metadata.generated_at);
         // Ant's schema allows no zone.

@@ -50,6 +50,6 @@ fn a_scrape_has_a_tenants_jobs_only_and_a_watchers_lines_outlive_the_gate() {
     let document = results.join(format!("{job}.md"));
     let document = until("the next gate has written", LIMIT, || fs::read_to_string(&document).ok());
     assert!(document.contains(&format!("| **http_reqs** | {requests} |")), "{document}");
-    let sent = || [1, 2].map(|of| fleet.metric(of, "hyperscale_output_sent_total", "markdown"));
+    let sent = || [1, 2].map(|of| fleet.metric(of, "output_sent_total", "markdown"));
     until("one gate counts it", LIMIT, || (sent().iter().sum::<f64>() == 1.0).then_some(()));
 }
