@@ -29,6 +29,7 @@ use crate::client::{self, PORT};
 use crate::exit::Exit;
 use crate::failure::Failure;
 use crate::output;
+use crate::relay;
 use crate::service::{self, Service};
 
 /// The join token that is printed ends up in logs and histories.
@@ -58,6 +59,7 @@ pub(super) async fn serve(args: &Serve, program: Program) -> Result<Exit, Failur
     }
     let (monitor, probes) = (Monitor::default(), SocketAddr::new(listen, port + PROBES));
     monitor.on_obstacle(Some("it has not joined a cluster yet".to_owned()));
+    let outputs = relay::of_gate(&args.out, &monitor)?;
     let mut service = Service::start(&monitor, Some(probes).filter(|_| !args.no_start)).await?;
     let state = match known {
         _ if args.new || args.recover => found(args, &folder, newcomer, known).await?,
@@ -79,11 +81,12 @@ pub(super) async fn serve(args: &Serve, program: Program) -> Result<Exit, Failur
     if args.no_start {
         return Ok(Exit::Ok);
     }
-    let agent = Agent::new(folder, state, work(args), monitor, program);
+    let agent = Agent::new(folder, state, work(args), monitor, program).feeding(outputs.clone());
     let mut running = std::pin::pin!(agent.run(service.stopped()));
     loop {
         tokio::select! {
             end = &mut running => {
+                relay::close(&outputs).await;
                 if end? == End::Removed {
                     tracing::info!("this machine is removed, and its folder is emptied");
                 }

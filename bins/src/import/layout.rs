@@ -120,13 +120,13 @@ fn scalar(text: &str, is_in_flow: bool) -> String {
     const WORDS: [&str; 7] = ["true", "false", "null", "yes", "no", "on", "off"];
     let is_numeric = text.starts_with(|c: char| c.is_ascii_digit())
         && text.chars().all(|c| c.is_ascii_hexdigit() || "xo._+-:".contains(c));
-    let is_plain = text.starts_with(|c: char| c.is_alphanumeric() || "/$_".contains(c))
-        && !text.ends_with([' ', ':'])
-        && !text.contains(": ")
-        && !text.contains(" #")
-        && !(is_in_flow && text.contains([',', '[', ']', '{', '}', '?', ':']))
-        && !is_numeric
-        && !WORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
+    let has_syntax = text.ends_with([' ', ':'])
+        || text.contains(": ")
+        || text.contains(" #")
+        || (is_in_flow && text.contains([',', '[', ']', '{', '}', '?', ':']));
+    let is_other = is_numeric || WORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
+    let begins_plainly = text.starts_with(|c: char| c.is_alphanumeric() || "/$_".contains(c));
+    let is_plain = begins_plainly && !has_syntax && !is_other;
     match text.chars().all(is_printable) {
         true if is_plain => text.to_owned(),
         true if text.contains(['"', '\\']) => format!("'{}'", text.replace('\'', "''")),

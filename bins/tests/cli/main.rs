@@ -14,6 +14,7 @@ mod imports;
 mod mistakes;
 mod network;
 mod output;
+mod outputs;
 mod recordings;
 mod reports;
 mod server;

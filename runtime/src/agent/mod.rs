@@ -41,6 +41,7 @@ use crate::child::Program;
 use crate::load::sources::Sources;
 use crate::monitor::Monitor;
 use crate::node::NodeError;
+use crate::outputs::Outputs;
 use crate::store::StoreError;
 use crate::trust::{RoleName, TrustError};
 use liaison::Liaison;
@@ -54,6 +55,7 @@ pub struct Agent {
     monitor: Monitor,
     work: Work,
     program: Program,
+    outputs: Outputs,
 }
 
 /// How its worker makes load.
@@ -132,7 +134,14 @@ impl Agent {
         program: Program,
     ) -> Self {
         let (state, stage) = (watch::Sender::new(state), watch::Sender::new(Stage::Serving));
-        Self { folder: Arc::new(folder), state, stage, monitor, work, program }
+        let (folder, outputs) = (Arc::new(folder), Outputs::default());
+        Self { folder, state, stage, monitor, work, program, outputs }
+    }
+
+    /// The same, whose gate gives every job to these while it has one.
+    #[must_use]
+    pub fn feeding(self, outputs: Outputs) -> Self {
+        Self { outputs, ..self }
     }
 
     /// Runs until it has drained after `stop`, or is removed.

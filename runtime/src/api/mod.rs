@@ -20,6 +20,7 @@ pub mod machines;
 mod plan;
 mod probes;
 mod problem;
+pub mod readings;
 mod shares;
 pub mod stats;
 mod threads;
@@ -48,6 +49,7 @@ use crate::calls::Gate;
 use crate::child::Program;
 use crate::door::Caps;
 use crate::monitor::Monitor;
+use crate::outputs::Outputs;
 use crate::trust::{Authority, Identity};
 use access::{Known, Need};
 use caller::Caller;
@@ -91,6 +93,8 @@ pub struct Site {
     pub monitor: Monitor,
     /// What checks plans. Without it this process does, and a plan can end it.
     pub checker: Option<Program>,
+    /// Where the numbers of every job go that its gate owns.
+    pub outputs: Outputs,
 }
 
 /// What secures an API.
@@ -142,6 +146,7 @@ pub async fn serve(
         tokio::select! {
             () = shutdown => {}
             () = access::keep(&api, &learn), if api.site.guard.is_some() => {}
+            () = readings::hand_on(&api), if !api.site.outputs.is_empty() => {}
         }
         stop.send_replace(true);
     };
@@ -174,6 +179,8 @@ fn routes() -> Vec<Route> {
         route(M::GET, "/v1/jobs/{id}/stats", viewer, stats::stats),
         route(M::GET, "/v1/jobs/{id}/explain", viewer, jobs::explain),
         route(M::GET, "/v1/jobs/{id}/updates", viewer, updates::follow),
+        route(M::GET, "/v1/jobs/{id}/reading", viewer, readings::reading),
+        route(M::GET, "/v1/metrics", viewer, readings::scrape),
         route(M::PUT, "/v1/files/{sha256}", operator, files::put),
         route(M::GET, "/v1/cluster", Need::Glance, cluster),
         route(M::GET, "/v1/stale/jobs", Need::Glance, jobs::stale),

@@ -14,6 +14,7 @@ use prometheus_client::registry::Registry;
 
 use super::{Sight, Source, Watched};
 use crate::driver::Pulse;
+use crate::outputs::Delivery;
 use crate::transport::Cause;
 
 type Labels = Vec<(&'static str, String)>;
@@ -95,6 +96,7 @@ impl Collector for Watched {
             "Processes of its worker that were lost.",
             Vec::from_iter(lost),
         )?;
+        outputs(out, &self.outputs.deliveries())?;
 
         let mut of_nodes = |name: &str, help, series: &dyn Fn(&Seen<'_>) -> Vec<Series>| {
             family(out, name, help, nodes.iter().flat_map(series).collect())
@@ -156,6 +158,16 @@ impl Seen<'_> {
         labels.push((label, format!("{of:?}").to_lowercase()));
         (labels, metric)
     }
+}
+
+/// By their places among the outputs: where they go is a name.
+fn outputs(out: &mut DescriptorEncoder<'_>, all: &[Delivery]) -> fmt::Result {
+    let counts = |of: fn(&Delivery) -> u64| {
+        let labels = |at: usize| vec![("output", at.to_string()), ("kind", all[at].kind.clone())];
+        all.iter().enumerate().map(|(at, one)| (labels(at), count(of(one)))).collect()
+    };
+    family(out, "output_sent", "Rows, writes or files that an output took.", counts(|of| of.sent))?;
+    family(out, "output_dropped", "Those that it will never get.", counts(|of| of.dropped))
 }
 
 fn family(

@@ -10,6 +10,7 @@ use super::format::{coverage, duration_ms, percent, seconds, short};
 use super::requests::{Requests, count_of, trend_of};
 use super::sheet::Tone;
 use super::trend::columns;
+use crate::outputs::Delivery;
 
 impl Summary {
     /// The verdict in a line, by the order of exit codes. It is good only if thresholds say so or
@@ -86,6 +87,7 @@ impl Summary {
                  is said here"
             )
         }));
+        all.extend(self.shortfalls());
         for Workflow { name, status, reason, ended_early, .. } in &self.results.workflows {
             if let Some(why) = ended_early {
                 all.push(format!("{name} ended before its time: {}", why.replace('_', " ")));
@@ -96,6 +98,11 @@ impl Summary {
             }
         }
         all
+    }
+
+    /// What outputs lack.
+    pub fn shortfalls(&self) -> impl Iterator<Item = String> {
+        self.outputs.iter().filter_map(Delivery::shortfall)
     }
 
     /// That the generator was at its limit, if it was.

@@ -6,4 +6,5 @@ mod crowds;
 mod hoards;
 mod hostile;
 mod life;
+mod outputs;
 mod upgrade;

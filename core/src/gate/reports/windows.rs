@@ -238,7 +238,8 @@ impl Windows {
         for view in views {
             let line = self.all.entry((id.job, view.workflow)).or_default();
             if line.known.is_empty() {
-                parts.iter().for_each(|part| line.cutter.open(*part, 0, (0, 0)));
+                // A part whose result is the first that a new owner hears has ended already.
+                parts.iter().chain([&id.part]).for_each(|part| line.cutter.open(*part, 0, (0, 0)));
             }
             match (view.status.is_terminal(), line.cutter.has(id.part)) {
                 (true, true) => line.on_ended(cx, id.part, term, view),
