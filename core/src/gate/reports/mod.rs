@@ -154,7 +154,9 @@ impl Reports {
     /// Parts of a job have ended, by what is committed.
     pub(super) fn on_parts_ended(&mut self, cx: &mut Cx<'_>, ledger: &GateLedger, id: JobId) {
         let Some(job) = ledger.job(id) else { return };
-        let open = open_parts(job);
+        // A result may be the first that a new owner hears: it is of all the time, not of a second.
+        let mut open = open_parts(job);
+        open.extend(job.numbered().filter(|(_, part)| part.reported().is_some()).map(|(ix, _)| ix));
         for (ix, part) in job.numbered().filter(|(_, part)| part.end.is_some()) {
             let id = PartId { job: id, part: ix };
             self.windows.on_part_ended(cx, (id, self.sync.term(id)), &open, part);

@@ -238,8 +238,7 @@ impl Windows {
         for view in views {
             let line = self.all.entry((id.job, view.workflow)).or_default();
             if line.known.is_empty() {
-                // A part whose result is the first that a new owner hears has ended already.
-                parts.iter().chain([&id.part]).for_each(|part| line.cutter.open(*part, 0, (0, 0)));
+                parts.iter().for_each(|part| line.cutter.open(*part, 0, (0, 0)));
             }
             match (view.status.is_terminal(), line.cutter.has(id.part)) {
                 (true, true) => line.on_ended(cx, id.part, term, view),
@@ -253,7 +252,7 @@ impl Windows {
     }
 
     /// A part ended, with a result or without, as the leader of a term said; `parts`: those that
-    /// have not ended.
+    /// have not ended or have a result.
     pub(super) fn on_part_ended(
         &mut self,
         cx: &mut Cx<'_>,

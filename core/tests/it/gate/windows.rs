@@ -149,6 +149,16 @@ fn totals_that_are_lost_with_their_run_are_written_off_and_the_end_settles_every
 }
 
 #[test]
+fn results_that_are_all_that_a_gate_hears_are_one_wide_window() {
+    let mut told = Told::new();
+    for part in 0..2 {
+        say(&mut told.world, told.job, part, 100, ended(WorkflowStatus::Completed));
+    }
+    let spans = told.spans(1);
+    assert!(matches!(spans[..], [(0, 2.., 200, ..)]), "{spans:?}");
+}
+
+#[test]
 fn the_archive_of_an_ended_job_says_the_same_as_the_gate_did() {
     let mut told = Told::new();
     for second in 1..=3 {
