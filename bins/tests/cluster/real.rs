@@ -33,16 +33,16 @@ pub(crate) type Lines = Arc<Mutex<Vec<(Duration, String)>>>;
 #[derive(Debug)]
 pub(crate) struct Real {
     topology: Topology,
-    processes: BTreeMap<Node, Child>,
+    pub(crate) processes: BTreeMap<Node, Child>,
     places: Places,
     start: Instant,
     target: Target,
     api: Api,
-    token: Secret,
+    pub(crate) token: Secret,
     answers: Arc<Mutex<BTreeMap<Ticket, Answer>>>,
     tickets: Ticket,
     runtimes: [Option<Runtime>; 2],
-    network: Network,
+    pub(crate) network: Network,
     dir: tempfile::TempDir,
 }
 
@@ -249,7 +249,7 @@ impl Real {
         up.into_iter().filter_map(|gate| self.view(gate)).collect()
     }
 
-    fn url(&self, gate: Node) -> String {
+    pub(crate) fn url(&self, gate: Node) -> String {
         format!("{}://{}", if files::is_plain() { "http" } else { "https" }, self.places.api[&gate])
     }
 

@@ -4,7 +4,8 @@
 //!
 //! Run with `cargo test --release -p hyperscale --test figures -- WHAT..`,
 //! where WHAT is any of `nobody`, `managerleader`, `owninggate`, `worker`, `datacenter`, `hammer`,
-//! `history`, `chaos`; everything by default. A promise that does not hold ends it with an error.
+//! `history`, `listed`, `watched`, `chaos`; everything by default. A promise that does not hold
+//! ends it with an error.
 //! With `HYPERSCALE_PLAIN=1` clusters of files do without TLS.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
@@ -21,6 +22,7 @@ macro_rules! shared {
 
 shared! {
     api = "../cluster/api.rs";
+    browser = "../cluster/browser.rs";
     files = "../cluster/files.rs";
     fleet = "../cluster/fleet.rs";
     harness = "../cluster/harness.rs";
@@ -32,6 +34,7 @@ shared! {
 mod chaos;
 mod drive;
 mod history;
+mod page;
 
 use std::process::ExitCode;
 
@@ -66,6 +69,12 @@ fn main() -> ExitCode {
     }
     if is_wanted("history") {
         taken(history::take());
+    }
+    if is_wanted("listed") {
+        taken(Ok(page::listed()));
+    }
+    if is_wanted("watched") {
+        taken(Ok(page::watched()));
     }
     if is_wanted("chaos") {
         taken(Ok(chaos::take()));

@@ -4,8 +4,8 @@
 //! which a quorum was asked for it, so a revoked token is refused within that time, also by a gate
 //! that is cut off. Only what operators need when there is no quorum goes by an older one.
 //!
-//! Without a guard everybody may do everything, but for web pages: a browser on this machine
-//! reaches a port that nobody else does.
+//! Without a guard everybody may do everything, but for web pages other than those of the gates: a
+//! browser on this machine reaches a port that nobody else does.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -115,8 +115,8 @@ pub(super) async fn checked(
         visit.pass.on_known();
     }
     let (method, path) = (request.method().clone(), request.uri().clone());
-    let is_audited = matches!(need, Need::Token(_))
-        && (!matches!(method, Method::GET | Method::HEAD) || path.path() == "/v1/backup");
+    let only_asks = matches!(method, Method::GET | Method::HEAD) || path.path() == jobs::CHECK;
+    let is_audited = matches!(need, Need::Token(_)) && (!only_asks || path.path() == "/v1/backup");
     request.extensions_mut().insert(caller.clone());
     let api = Api { caller, ..api };
     let serve = async move |id: Option<String>| {
@@ -174,7 +174,8 @@ impl Api {
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or("?").trim());
         let named = text(TENANT).filter(|name| !name.is_empty()).map(Tenant::truncated);
         if self.site.guard.is_none() {
-            same_site(text("host"), text("origin"), &self.site.hosts)?;
+            let origin = text("origin").filter(|origin| !self.is_gate(origin));
+            same_site(text("host"), origin, &self.site.hosts)?;
         }
         if self.site.guard.is_none() || need == Need::Nothing {
             let name = visit.pass.from.ip().to_string();
@@ -244,7 +245,7 @@ impl Api {
     }
 
     /// Whether a caller who is known may do this, to that job.
-    async fn allows(&self, need: Need, job: Option<&str>) -> Answer<()> {
+    pub(super) async fn allows(&self, need: Need, job: Option<&str>) -> Answer<()> {
         let Caller { name, scope, is_confined, secret, .. } = &*self.caller;
         let needed = match need {
             Need::Token(scope) if secret.is_some() => scope,

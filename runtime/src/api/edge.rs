@@ -135,7 +135,7 @@ async fn finished(State(monitor): State<Monitor>, request: Request, next: Next) 
     response
 }
 
-async fn no_route(uri: Uri) -> Problem {
+pub(super) async fn no_route(uri: Uri) -> Problem {
     let detail = format!("nothing at {}; a gate's /openapi.json lists what it has", uri.path());
     Problem::new(StatusCode::NOT_FOUND, "no-such-path", "No such path", detail)
 }

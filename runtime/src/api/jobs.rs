@@ -19,6 +19,9 @@ use super::{Answer, Api, Problem, view};
 use crate::clock;
 use crate::summary::Summary;
 
+/// Where a plan is checked and no job is made.
+pub(super) const CHECK: &str = "/v1/plans/check";
+
 pub(super) async fn submit(api: Api, headers: HeaderMap, body: Body) -> Answer<Response> {
     let key = api.caller.key(key(&headers)?);
     let mut plan = api.plan(&headers, body).await?;
@@ -36,6 +39,10 @@ pub(super) async fn submit(api: Api, headers: HeaderMap, body: Body) -> Answer<R
     let location = [(header::LOCATION, format!("/v1/jobs/{job}"))];
     let submitted = view::Submitted { id: job.to_string(), existing };
     Ok((status, location, Json(submitted)).into_response())
+}
+
+pub(super) async fn check(api: Api, headers: HeaderMap, body: Body) -> Answer<StatusCode> {
+    api.plan(&headers, body).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 pub(super) async fn list(api: Api) -> Answer<Json<view::Jobs>> {
@@ -122,6 +129,11 @@ pub(super) async fn result(api: Api, Path(id): Path<String>) -> Answer<Json<Summ
 }
 
 pub(super) async fn report(api: Api, Path(id): Path<String>) -> Answer<Html<String>> {
+    Ok(Html(crate::report::html(&with_windows(&api, id).await?, None)))
+}
+
+/// The result of a job with what it measured over time.
+pub(super) async fn with_windows(api: &Api, id: String) -> Answer<Summary> {
     let job = job_id(&id)?;
     let Json(summary) = result(api.clone(), Path(id)).await?;
     let stats = match api.stats(job, summary.window_width()).await {
@@ -129,7 +141,7 @@ pub(super) async fn report(api: Api, Path(id): Path<String>) -> Answer<Html<Stri
         Err(problem) if problem.status == StatusCode::GONE => None,
         stats => Some(stats?),
     };
-    Ok(Html(crate::report::html(&summary.with_windows(stats), None)))
+    Ok(summary.with_windows(stats))
 }
 
 pub(super) async fn explain(api: Api, Path(id): Path<String>) -> Answer<Json<view::Explanation>> {

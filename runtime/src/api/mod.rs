@@ -3,7 +3,7 @@
 //!
 //! Inputs: requests, answered by calls to the gate. Outputs: responses made of [`view`]'s types,
 //! which are kept apart from the core's. A submission needs an `Idempotency-Key`, so that a client
-//! may repeat it until it hears. What another gate answers is redirected there.
+//! may repeat it until it hears. What another gate answers is redirected there, or relayed.
 //!
 //! A request passes `edge` (connections, time, its id), then `access` (who asks, and whether they
 //! may), then its handler. A gate without a [`Guard`] takes everybody's word.
@@ -14,12 +14,15 @@ mod archive;
 mod caller;
 mod edge;
 mod files;
+mod findings;
 mod intake;
 mod jobs;
 pub mod machines;
+mod page;
 mod plan;
 mod probes;
 mod problem;
+mod relay;
 mod shares;
 pub mod stats;
 mod updates;
@@ -106,6 +109,7 @@ struct Api {
     caller: Arc<Caller>,
     known: watch::Receiver<Known>,
     intake: Arc<Intake>,
+    rendered: Arc<updates::Rendered>,
     stopping: watch::Receiver<bool>,
 }
 
@@ -130,6 +134,7 @@ pub async fn serve(
     }
     let router = router.layer(middleware::from_fn_with_state(api.clone(), redirected));
     let app = edge::framed(router.with_state(api.clone()), api.site.monitor.clone());
+    let app = app.layer(middleware::from_fn_with_state(api.clone(), page::shared));
     let identity = api.site.guard.as_ref().map(|guard| guard.identity.clone());
     let edge = edge::Edge { app, identity, monitor: api.site.monitor.clone(), stopping };
     let asked = async {
@@ -168,6 +173,9 @@ fn routes() -> Vec<Route> {
         route(M::GET, "/v1/jobs/{id}/stats", viewer, stats::stats),
         route(M::GET, "/v1/jobs/{id}/explain", viewer, jobs::explain),
         route(M::GET, "/v1/jobs/{id}/updates", viewer, updates::follow),
+        route(M::GET, "/v1/jobs/{id}/findings", viewer, findings::of_job),
+        route(M::GET, "/v1/comparison", viewer, findings::comparison),
+        route(M::POST, jobs::CHECK, operator, jobs::check),
         route(M::PUT, "/v1/files/{sha256}", operator, files::put),
         route(M::GET, "/v1/cluster", Need::Glance, cluster),
         route(M::GET, "/v1/stale/jobs", Need::Glance, jobs::stale),
@@ -193,6 +201,9 @@ fn routes() -> Vec<Route> {
         route(M::GET, "/readyz", Need::Nothing, async |api: Api| probes::ready(&api.site.monitor)),
         route(M::GET, "/healthz", Need::Nothing, async |api: Api| probes::alive(&api.site.monitor)),
         route(M::GET, "/openapi.json", Need::Nothing, openapi),
+        route(M::GET, "/plan.schema.json", Need::Nothing, page::schema),
+        route(M::GET, "/", Need::Nothing, page::index),
+        route(M::GET, "/page/{file}", Need::Nothing, page::file),
     ]
 }
 
@@ -218,7 +229,7 @@ impl Api {
     fn new(gate: Gate, site: Site) -> Self {
         let (known, stopping) = (watch::channel(Known::default()).1, watch::channel(false).1);
         let (site, caller, intake) = (Arc::new(site), Arc::default(), Arc::default());
-        Self { gate, site, caller, known, intake, stopping }
+        Self { gate, site, caller, known, intake, rendered: Arc::default(), stopping }
     }
 
     /// The URL of every gate's API that is known.
@@ -281,11 +292,15 @@ async fn drain(api: Api) -> impl IntoResponse {
 /// Sends the client on when another gate answers its request and it is known where that is.
 async fn redirected(State(api): State<Api>, request: Request, next: Next) -> Response {
     let target = request.uri().path_and_query().map(ToString::to_string);
+    let relayed = relay::wanted(&request);
     let response = next.run(request).await;
     let Some(problem::Elsewhere(gate)) = response.extensions().get().copied() else {
         return response;
     };
     let location = api.gates().remove(&gate).zip(target).map(|(url, target)| url + &target);
+    if let Some((url, headers)) = location.as_ref().zip(relayed) {
+        return relay::answer(&api, url, headers).await;
+    }
     let Some(Ok(location)) = location.map(HeaderValue::try_from) else { return response };
     let mut response = Problem::moved(gate).into_response();
     response.headers_mut().insert(header::LOCATION, location);

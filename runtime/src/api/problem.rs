@@ -85,6 +85,12 @@ impl Problem {
         Self { gate: Some(gate.get()), ..problem }
     }
 
+    /// The gate that was asked for the client gave no answer of its own.
+    pub(super) fn not_relayed() -> Self {
+        let detail = "the gate that has the job does not answer; another will take the job over";
+        Self::unavailable("not-relayed", "Another gate answers this", detail)
+    }
+
     /// The request itself is wrong.
     pub(super) fn bad_request(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", "The request is malformed", detail)

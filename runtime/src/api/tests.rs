@@ -27,12 +27,18 @@ struct Served {
 
 /// A gate that answers every command with `answer`, behind the API.
 async fn served(answer: impl Fn(&Gate, Command) -> Reply + Send + 'static) -> Served {
+    among(Others::from([(OTHER, "other:7400".to_owned())]), answer).await
+}
+
+async fn among(
+    others: Others,
+    answer: impl Fn(&Gate, Command) -> Reply + Send + 'static,
+) -> Served {
     let (inbox, mut inputs) = mpsc::channel(16);
     let gate = Gate::new(inbox);
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
     let (stop, stopped) = oneshot::channel::<()>();
-    let others = Others::from([(OTHER, "other:7400".to_owned())]);
     let server = tokio::spawn(serve(listener, gate.clone(), Site::among(others), async {
         let _ = stopped.await;
     }));
@@ -316,6 +322,41 @@ async fn pages_of_other_sites_are_refused_and_every_error_is_a_problem_with_an_i
     let got = served.send("POST /v1/jobs/j1/workflows/a/scale?vus=many", own, "").await;
     assert_eq!(got.json()["type"], "urn:hyperscale:problem:bad-request");
     assert!(got.head.contains("x-request-id: mine-1"), "{}", got.head);
+}
+
+#[tokio::test]
+async fn only_the_pages_of_gates_may_ask_and_the_page_may_ask_only_gates() {
+    let served = served(|_, _| Reply::Jobs(Vec::new())).await;
+    for (origin, is_gate) in [("http://other:7400", true), ("http://other:7401", false)] {
+        for (line, status) in [("OPTIONS /v1/jobs", 204), ("GET /v1/jobs", 200)] {
+            let got = served.send(line, &format!("Origin: {origin}\r\n"), "").await;
+            let may_read = got.head.contains(&format!("access-control-allow-origin: {origin}"));
+            assert_eq!((got.status == status, may_read), (is_gate, is_gate), "{}", got.head);
+        }
+    }
+    let page = served.send("GET /", "", "").await;
+    let policy = page.head.lines().find(|line| line.starts_with("content-security-policy"));
+    assert!(policy.expect("a policy").ends_with("connect-src 'self' http://other:7400"));
+    assert_eq!(served.send("GET /page/mod.rs", "", "").await.status, 404);
+}
+
+#[tokio::test]
+async fn a_gate_relays_once_for_who_asks_and_a_watcher_may_have_only_the_newest() {
+    let owner = served(|_, command| match command {
+        Command::Watch { .. } => {
+            let updates = vec![update(1, JobStatus::Running), update(2, JobStatus::Completed)];
+            Reply::Watching { updates, truncated: false }
+        }
+        _ => Reply::Refused(Refusal::Elsewhere { gate: OTHER }),
+    })
+    .await;
+    let others = Others::from([(OTHER, owner.address.to_string())]);
+    let near = among(others, |_, _| Reply::Refused(Refusal::Elsewhere { gate: OTHER })).await;
+    let relay = "X-Hyperscale-Relay: 1\r\n";
+    let told = events(&near.send("GET /v1/jobs/j17/updates?newest=true", relay, "").await.body);
+    assert_eq!(told[1..], [named("update", "completed", Some("2"))]);
+    let again = near.send("GET /v1/jobs/j17/stats", relay, "").await;
+    assert_eq!(again.json()["type"], "urn:hyperscale:problem:not-relayed");
 }
 
 #[tokio::test]

@@ -5,10 +5,12 @@
 //! `Last-Event-ID` (or `?after=`). An event `truncated` says that some updates after that number
 //! are gone. A gate that loses the job to another ends the stream, and the client is redirected
 //! when it resumes. The stream ends after the update in which the job is terminal; asked again
-//! after that one, the answer is 204, which ends an `EventSource`.
+//! after that one, the answer is 204, which ends an `EventSource`. With `?newest=true` only the
+//! newest of the kept updates is sent, which has all totals.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::extract::{Path, Query};
@@ -38,6 +40,24 @@ const HISTORY_BYTES_MAX: usize = 1 << 20;
 #[derive(Deserialize)]
 pub(super) struct From {
     after: Option<String>,
+    #[serde(default)]
+    newest: bool,
+}
+
+/// The text of the live update that was sent last, with its job and number. All watchers wake for
+/// the same update, and its percentiles cost far more than sending it.
+#[derive(Debug, Default)]
+pub(super) struct Rendered(Mutex<Option<(Number, Arc<str>)>>);
+
+type Number = (JobId, u64);
+
+impl Rendered {
+    fn of(&self, update: &Update) -> Arc<str> {
+        let key = (update.view.job, update.seq);
+        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|(known, _)| *known != key);
+        last.get_or_insert_with(|| (key, text(&update.view).into())).1.clone()
+    }
 }
 
 pub(super) async fn follow(
@@ -53,7 +73,8 @@ pub(super) async fn follow(
     let _place = intake.watchers.take(&api.caller.name, 1).ok_or_else(Problem::too_busy)?;
     let live = api.gate.updates();
     let (ready, news) = (VecDeque::new(), Instant::now());
-    let mut feed = Feed { api, job, last: after, ready, live, ended: false, news, _place };
+    let history = if from.newest { 1 } else { HISTORY_BYTES_MAX };
+    let mut feed = Feed { api, job, last: after, history, ready, live, ended: false, news, _place };
     let turn = intake.catching_up.acquire().await;
     feed.refill().await?;
     drop(turn);
@@ -63,7 +84,7 @@ pub(super) async fn follow(
         if after > 0 {
             return Ok(StatusCode::NO_CONTENT.into_response());
         }
-        feed.ready.push_back(event(&view));
+        feed.ready.push_back(event(&text(&view)));
         feed.ended = true;
     }
     let events = stream::unfold(feed, |mut feed| async {
@@ -87,6 +108,8 @@ struct Feed {
     job: JobId,
     /// The newest sequence number that is queued or sent.
     last: u64,
+    /// Bytes of kept updates that it is sent, and one update more.
+    history: usize,
     ready: VecDeque<Event>,
     live: broadcast::Receiver<Published>,
     ended: bool,
@@ -116,7 +139,10 @@ impl Feed {
                 () = is_true(self.api.stopping.clone()) => return None,
             };
             match live {
-                Ok((job, update)) if job == self.job => self.push(&update),
+                Ok((job, update)) if job == self.job => {
+                    let text = self.api.rendered.of(&update);
+                    self.push(&update, &text);
+                }
                 Ok(_) => {}
                 Err(RecvError::Lagged(_)) => self.refill().await.ok()?,
                 Err(RecvError::Closed) => return None,
@@ -131,7 +157,7 @@ impl Feed {
         let Reply::Watching { updates, truncated } = self.api.ask(command).await? else {
             return Err(Box::new(Problem::unexpected()));
         };
-        let mut room = HISTORY_BYTES_MAX;
+        let mut room = self.history;
         let fits = |update: &&Update| {
             let had_room = room > 0;
             room = room.saturating_sub(text(&update.view).len());
@@ -142,12 +168,12 @@ impl Feed {
             self.ready.push_back(Event::default().event("truncated").data("{}"));
         }
         for update in &updates[skipped..] {
-            self.push(update);
+            self.push(update, &text(&update.view));
         }
         Ok(())
     }
 
-    fn push(&mut self, update: &Update) {
+    fn push(&mut self, update: &Update, text: &str) {
         if update.moved {
             self.ended = true;
             return;
@@ -157,7 +183,7 @@ impl Feed {
         }
         (self.last, self.news) = (update.seq, Instant::now());
         self.ended = update.view.status.is_terminal();
-        self.ready.push_back(event(&update.view).id(update.seq.to_string()));
+        self.ready.push_back(event(text).id(update.seq.to_string()));
     }
 
     async fn terminal_view(&self) -> Answer<Option<Box<JobView>>> {
@@ -168,8 +194,8 @@ impl Feed {
     }
 }
 
-fn event(view: &JobView) -> Event {
-    Event::default().event("update").data(text(view))
+fn event(text: &str) -> Event {
+    Event::default().event("update").data(text)
 }
 
 fn text(view: &JobView) -> String {

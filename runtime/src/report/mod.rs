@@ -12,7 +12,7 @@ mod tables;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::compare::Comparison;
-use crate::summary::{Requests, Summary, Tone, duration_ms, percent};
+use crate::summary::{Requests, Summary, duration_ms, percent};
 
 /// What stands before the summary.
 const DATA: &str = r#"<script type="application/json" id="summary">"#;
@@ -60,7 +60,7 @@ pub fn html(summary: &Summary, comparison: Option<&Comparison>) -> String {
             body {
                 header {
                     h1 { (summary.config.name) }
-                    p.verdict.(class(tone)) { (tone.mark()) " " (headline) }
+                    p.verdict.(tone.name()) { (tone.mark()) " " (headline) }
                     p.aside {
                         (summary.byline())
                         ", " (ended.unwrap_or(&summary.metadata.generated_at))
@@ -162,15 +162,6 @@ fn chart(id: &str, title: &str) -> Markup {
             figcaption { (title) }
             div id=(id) role="img" aria-label={ (title) ": a chart of the table below" } {}
         }
-    }
-}
-
-const fn class(tone: Tone) -> &'static str {
-    match tone {
-        Tone::Good => "good",
-        Tone::Doubtful => "doubtful",
-        Tone::Bad => "bad",
-        Tone::Plain => "plain",
     }
 }
 

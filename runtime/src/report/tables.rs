@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 
-use super::class;
 use crate::compare::Comparison;
 use crate::summary::{
     Summary, Tone, Workflow, coverage, duration_ms, percent, remarks, seconds, trend_of, values,
@@ -24,7 +23,7 @@ pub(super) fn thresholds(summary: &Summary) -> Option<Markup> {
 pub(super) fn comparison(of: &Comparison) -> Markup {
     let rows = of.notable().map(|row| (row.change.tone(), row.cells()));
     html! {
-        p.(class(of.change.tone())) { strong { (of.headline()) } }
+        p.(of.change.tone().name()) { strong { (of.headline()) } }
         @for warning in &of.warnings { p.doubtful { (warning) } }
         (table(NUMBERS, Comparison::COLUMNS, rows).unwrap_or_default())
     }
@@ -154,7 +153,7 @@ fn table<const N: usize>(
                 tbody {
                     @for (tone, cells) in rows {
                         tr {
-                            th.(class(tone)) scope="row" { (cells[0]) }
+                            th.(tone.name()) scope="row" { (cells[0]) }
                             @for cell in &cells[1..] { td { (cell) } }
                         }
                     }

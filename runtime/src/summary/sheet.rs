@@ -30,6 +30,16 @@ impl Tone {
         }
     }
 
+    /// What style sheets and the API call it.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Good => "good",
+            Self::Doubtful => "doubtful",
+            Self::Bad => "bad",
+            Self::Plain => "plain",
+        }
+    }
+
     /// A text in its color, if there is to be `color`.
     pub fn paint(self, text: &str, color: bool) -> String {
         let code = match self {

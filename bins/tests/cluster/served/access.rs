@@ -114,6 +114,9 @@ fn tenants_know_nothing_of_each_other_and_a_revoked_token_is_refused_within_a_se
             "{asked}"
         );
     }
+    let compared = format!("/v1/comparison?before={job}&after={job}");
+    let of_bank = bank.rsplit(' ').next().unwrap();
+    assert_eq!(call(&fleet, of_bank, "get", &compared, &json!(null)).0, 404);
     assert_ne!(fleet.said(3, &format!("submit {plan} --key same {bank}")), job);
     assert!(!fleet.said(3, &format!("policy {bank}")).contains("shop"));
     let alone = "base_url: http://shop\nworkflows: {w: {executor: per-vu-iterations, vus: 1, \

@@ -4,4 +4,5 @@ mod access;
 mod crowds;
 mod hostile;
 mod life;
+mod page;
 mod upgrade;
