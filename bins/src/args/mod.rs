@@ -341,8 +341,8 @@ pub(crate) struct Local {
     /// Append what happens to every node to this file, one JSON object a line
     #[arg(long, value_name = "FILE")]
     pub(crate) event_log: Option<PathBuf>,
-    /// Take `status`, `scale`, `cancel` and others from another terminal here [default:
-    /// 127.0.0.1:7400 where a workflow is externally-controlled, else nowhere]
+    /// Serve the web page here, and take `status`, `scale`, `cancel` and others from another
+    /// terminal [default: 127.0.0.1:7400 where a workflow is externally-controlled, else nowhere]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) address: Option<SocketAddr>,
 }

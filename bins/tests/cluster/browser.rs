@@ -90,11 +90,12 @@ impl Browser {
         self.call("Input.insertText", json!({"text": text}));
     }
 
-    /// `Enter`, `Tab`, a space or a letter; with `Ctrl+` before it or not.
+    /// `Enter`, `Backspace`, `Tab`, a space or a letter; with `Ctrl+` before it or not.
     pub(crate) fn press(&mut self, keys: &str) {
         let (modifiers, key) = keys.strip_prefix("Ctrl+").map_or((0, keys), |key| (2, key));
         let (code, text) = match key {
             "Enter" => (b'\r', "\r"),
+            "Backspace" => (8, ""),
             "Tab" => (b'\t', ""),
             _ => (key.as_bytes()[0].to_ascii_uppercase(), key),
         };

@@ -39,11 +39,12 @@ pub(super) async fn answer(api: &Api, url: &str, headers: HeaderMap) -> Response
     let Some(answer) = answer else { return Problem::not_relayed().into_response() };
     let kept = [header::CONTENT_TYPE, header::CACHE_CONTROL, header::RETRY_AFTER].into_iter();
     let kept = kept.filter_map(|name| Some((name.clone(), answer.headers().get(name)?.clone())));
-    let head = (answer.status(), kept.collect::<HeaderMap>());
+    let (status, kept) = (answer.status(), kept.collect::<HeaderMap>());
     let pieces = stream::try_unfold(answer, |mut answer| async {
         answer.chunk().await.map(|piece| piece.map(|piece| (piece, answer)))
     });
-    (head, Body::from_stream(pieces.take_until(is_true(api.stopping.clone())))).into_response()
+    let body = Body::from_stream(pieces.take_until(is_true(api.stopping.clone())));
+    (status, kept, body).into_response()
 }
 
 async fn asked(api: &Api, url: &str, headers: HeaderMap) -> Option<reqwest::Response> {

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::browser::Browser;
 use crate::fleet::Fleet;
+use crate::harness::counter;
 
 /// What would run, were it taken for markup.
 const HOSTILE: &str = "<img src=x onerror=document.body.remove()>";
@@ -30,13 +31,16 @@ fn a_page_submits_watches_and_cancels_and_goes_on_when_its_gate_dies() {
     browser.sees(".verdict.good", "PASSED: 1 of 1 thresholds held");
     browser.sees("tbody th", HOSTILE);
     assert_eq!(browser.value(REQUESTS), 20);
+    let first = browser.value("location.hash.split('/').pop()");
     completes(&mut browser);
 
     // The browser believes only the first gate so far, and the job is another's.
+    let load = "{executor: constant-arrival-rate, rate: 30/s, duration: 10m, max_vus: 30, \
+        flow: [get: /]}";
+    // One workflow for each machine, so that the one which dies has load.
     let plan = format!(
         "base_url: {}\nindex_header: true\nthresholds: {{http_req_failed: [rate<0.5]}}\n\
-         workflows: {{long: {{executor: constant-arrival-rate, rate: 90/s, duration: 10m, \
-         max_vus: 90, shards: 3, flow: [get: /]}}}}",
+         workflows: {{a: {load}, b: {load}, c: {load}}}",
         fleet.target.url()
     );
     let (plan, own) = (fleet.file("long.yaml", &plan), fleet.addr(1, 7400));
@@ -48,7 +52,7 @@ fn a_page_submits_watches_and_cancels_and_goes_on_when_its_gate_dies() {
     browser.visit(&gates[2]);
     browser.visit(&format!("{}/#/jobs/{job}", gates[1]));
     browser.sign_in(&token);
-    browser.wait(&format!("{REQUESTS} > 90 && document.querySelector('.line[d^=M0]')"));
+    browser.wait(&format!("{REQUESTS} > 90 && document.querySelector('.line[d^=M]')"));
     fleet.kill(1);
     goes_on(&mut browser, &own.to_string());
 
@@ -62,9 +66,9 @@ fn a_page_submits_watches_and_cancels_and_goes_on_when_its_gate_dies() {
     assert_eq!(browser.value("document.querySelectorAll('.good').length"), 0);
     let result = fleet.tried(0, &format!("result {job} --summary json")).stdout;
     let result: Value = serde_json::from_slice(&result).unwrap();
-    assert_eq!(browser.value(REQUESTS), crate::harness::counter(&result, "http_reqs"));
+    assert_eq!(browser.value(REQUESTS), counter(&result, "http_reqs"));
 
-    compares_and_shows_the_cluster(&mut browser, &job);
+    compares_and_shows_the_cluster(&mut browser, [&job, first.as_str().unwrap()]);
     assert_eq!(browser.complaints, [""; 0]);
     keeps_to_its_policy(&mut browser, &fleet.target.url());
     assert!(!fleet.log(0).contains("plans/check") && fleet.log(0).contains("POST /v1/jobs"));
@@ -92,9 +96,8 @@ fn writes_and_submits(browser: &mut Browser) {
     browser.write("per-vu-iterationz");
     browser.sees("#judgement", "Line 7, column 15");
     browser.sees(".wrong mark", "per-vu-iterationz");
-    browser.press("Ctrl+z");
+    browser.press("Backspace");
     browser.press("Ctrl+ ");
-    browser.write("per-");
     browser.sees("[aria-selected=true]", "per-vu-iterations");
     browser.press("Tab");
     browser.press("Ctrl+Enter");
@@ -126,27 +129,27 @@ fn completes(browser: &mut Browser) {
 
 /// After the gate was killed that served the page and owned the job.
 fn goes_on(browser: &mut Browser, dead: &str) {
-    let (killed, before) = (Instant::now(), browser.value(REQUESTS));
+    let killed = Instant::now();
     let link = "document.querySelector('.link').innerText";
     browser.wait(&format!("{link} && !{link}.includes({dead:?})"));
-    let linked = killed.elapsed();
-    // One update may have been on its way.
-    browser.wait(&format!("{REQUESTS} > {before} + 90"));
+    let (linked, before) = (killed.elapsed(), browser.value(REQUESTS));
+    browser.wait(&format!("{REQUESTS} > {before}"));
     println!(
         "the page had another gate after {linked:.1?}, figures after {:.1?}",
         killed.elapsed()
     );
+    browser.sees(".note.doubtful", "are late or missing");
     assert_eq!(browser.value("document.querySelectorAll('.good').length"), 0);
 }
 
-fn compares_and_shows_the_cluster(browser: &mut Browser, job: &str) {
+fn compares_and_shows_the_cluster(browser: &mut Browser, jobs: [&str; 2]) {
     browser.reach("Jobs");
     browser.press("Enter");
     browser.sees(".badge.good", "completed");
     let degraded = "import('/page/format.js').then((of) => \
         of.standing({ status: 'completed', degraded: true }))";
     assert_eq!(browser.value(degraded), json!(["bad", "degraded"]));
-    for chosen in [job, "j1"] {
+    for chosen in jobs {
         browser.reach(&format!("Compare {chosen}"));
         browser.press(" ");
     }

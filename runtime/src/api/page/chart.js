@@ -24,13 +24,15 @@ export function chart({ title, lines, format, axis = format, floor = 0 }, bands,
   const times = multiples(TIME_STEPS.find((one) => span / one <= 6) ?? span, span, Math.floor);
   const band = ({ from, until, tone }) =>
     h("rect", { class: tone, x: x(from), width: Math.max(x(until) - x(from), 2), height: SIZE });
+  // Areas upon each other would pass for a band.
+  const kinds = lines.length > 1 ? ["line"] : ["area", "line"];
   const drawing = [
     h(
       "svg",
       { viewBox: `0 0 ${SIZE} ${SIZE}`, preserveAspectRatio: "none" },
       h("path.grid", { d: levels.map((level) => `M0 ${y(level)}H${SIZE}`).join("") }),
       bands.map(band),
-      lines.map((line) => paths(line, x, y)).reverse(),
+      lines.map((line) => paths(line, x, y, kinds)).reverse(),
     ),
     levels.map((level) =>
       h("span.level", { style: `top: ${y(level) / 10}%` }, level ? axis(level) : 0),
@@ -84,7 +86,7 @@ export function steering(cursor, span, move) {
   return { ...name, tabindex: 0, onpointermove, onkeydown, onpointerleave: leave, onblur: leave };
 }
 
-function paths({ color, points }, x, y) {
+function paths({ color, points }, x, y, kinds) {
   const stretches = [];
   let end = null;
   for (const point of points.filter((one) => one.value != null)) {
@@ -102,7 +104,7 @@ function paths({ color, points }, x, y) {
     const line = `M${spot(first.from, first.value)}L${all.map(spots).join("L")}L${spot(last.until, last.value)}`;
     return { line, area: `${line}V${SIZE}H${x(first.from).toFixed(1)}Z` };
   });
-  return ["area", "line"].map((kind) =>
+  return kinds.map((kind) =>
     h("path", { class: `${kind} ${color}`, d: drawn.map((one) => one[kind]).join("") }),
   );
 }

@@ -119,12 +119,10 @@ function values(forms) {
       .flat()
       .filter((word) => word != null);
     const quoted = (word) => (/[,:#]/.test(word) ? JSON.stringify(word) : word);
-    return words
-      .map(String)
-      .map((label) => ({
-        label,
-        text: quoted(label),
-        about: form.description ?? forms[0].description,
-      }));
+    return words.map(String).map((label) => ({
+      label,
+      text: quoted(label),
+      about: form.description ?? forms[0].description,
+    }));
   });
 }

@@ -33,10 +33,9 @@ export class Editor {
     return this.#area.value;
   }
 
-  // Takes the place of all, as if it was typed: it can be undone.
-  replace(text) {
-    this.#write(0, this.text.length, text);
-    this.#close();
+  set text(text) {
+    this.#area.value = text;
+    this.#onInput({});
   }
 
   // `{ line, column, message }`, counted from 1; or null.
@@ -147,7 +146,9 @@ export class Editor {
       onblur: this.#close,
     };
     const shift = `top: ${first * height - scrollTop}px; --scrolled: ${scrollLeft}px`;
-    const drawn = seen.map((text, nth) => line(text, first + nth + 1, this.#error));
+    // A word that is being completed is not wrong yet.
+    const error = this.#offered ? null : this.#error;
+    const drawn = seen.map((text, nth) => line(text, first + nth + 1, error));
     const behind = h("div.behind", { "aria-hidden": "true" }, h("div", { style: shift }, drawn));
     render(this.#place, behind, h("textarea", area), this.#offered && this.#menu(height));
   }

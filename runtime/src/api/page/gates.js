@@ -35,6 +35,10 @@ export class Problem extends Error {
     Object.assign(this, said);
   }
 
+  get waitMs() {
+    return (this.retry_after || 1) * 1e3;
+  }
+
   get isPassing() {
     return [0, 429, 502, 503, 504].includes(this.status);
   }
@@ -99,7 +103,7 @@ export async function ask(path, { signal, read = parsed, ...options }) {
       return await read(response).catch(() => Promise.reject(silence()));
     } catch (problem) {
       if (!problem.isPassing) throw problem;
-      await pause(problem.status === 429 ? problem.retry_after * 1e3 : wait, signal);
+      await pause(problem.status === 429 ? problem.waitMs : wait, signal);
       if (signal.aborted) throw problem;
     }
   }

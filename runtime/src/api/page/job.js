@@ -80,16 +80,14 @@ function view(watch, state, { change, explain, act }) {
     ],
     state.findings && losses(state.findings),
     isMeasured && [tiles(job, chosen), charts(watch, chosen, state, change)],
-    h(
-      "div.columns",
-      { key: "tables" },
+    isMeasured &&
       h(
-        "div",
-        isMeasured && steps(job, chosen, state, change),
-        state.findings && mishaps(state.findings),
+        "div.columns",
+        { key: "tables" },
+        h("div", steps(job, chosen, state, change), state.findings && mishaps(state.findings)),
+        h("div", thresholds(job, state.findings), !job.terminal && workflows(job, act)),
       ),
-      h("div", thresholds(job, state.findings), workflows(job, act)),
-    ),
+    !isMeasured && job.terminal && thresholds(job, state.findings),
     placings(state.explanation, explain),
     !job.terminal && confirmation(job, act),
   ];
@@ -158,16 +156,15 @@ function progress(job) {
   );
 }
 
-function alarms({ job, windows, heard }) {
+function alarms(watch) {
+  const { job, heard } = watch;
   const silent = performance.now() - heard;
   const missing = sum(job.workflows.filter(isRunning), ({ window }) =>
     window ? window.of - window.shards : 0,
   );
   const doubtful = Math.max(
     0,
-    ...[...windows.values()].map((all) =>
-      sum(all, (one) => (one.complete ? 0 : one.until - one.from)),
-    ),
+    ...job.workflows.map(({ name }) => sum(watch.doubts(name), (one) => one.until - one.from)),
   );
   const dropped = sum(job.workflows, (of) => metric(of, "dropped_iterations")?.count ?? 0);
   const saturated = sum(job.workflows, (of) => of.saturated_seconds);
@@ -177,7 +174,7 @@ function alarms({ job, windows, heard }) {
       `No news for ${seconds(Math.round(silent / 1e3))}: this is the last that was heard.`,
     missing > 0 && `Nothing is heard of ${several(missing, "shard")}.`,
     doubtful > 0 &&
-      `Not every shard reported in time for ${seconds(doubtful)} (shaded). The result will say whether load is lost.`,
+      `Figures of ${seconds(doubtful)} are late or missing (shaded). The result will say whether load is lost.`,
     dropped > 0 && `${several(dropped, "iteration")} dropped: planned and not issued.`,
     saturated > 0 &&
       "The load generator has been at its limit: what was measured then tells of it, not of the target.",

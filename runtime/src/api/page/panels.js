@@ -121,7 +121,7 @@ export function workflows(job, act) {
     act(`workflows/${encodeURIComponent(name)}/scale?vus=${vus}`);
   };
   const line = (of) => {
-    const isLive = isRunning(of) && !job.terminal;
+    const isLive = isRunning(of);
     const field = {
       name: "vus",
       type: "number",
@@ -145,7 +145,7 @@ export function workflows(job, act) {
         h("form", { onsubmit: scale(of.name) }, h("input", field), h("button", "Set VUs")),
     );
   };
-  return job.workflows.length > 0 && card("Workflows", h("ul.lines", job.workflows.map(line)));
+  return card("Workflows", h("ul.lines", job.workflows.map(line)));
 }
 
 export function losses({ losses: all }) {
@@ -178,11 +178,9 @@ export function placings(explanation, explain) {
       candidates.map((one) => row(null, [one.datacenter, one.class, one.verdict])),
     ),
   ];
-  const told =
-    explanation &&
-    (explanation.placings.length
-      ? explanation.placings.map(placing)
-      : h("p", "No placing is known."));
+  // A job that waits is placed again and again; the last time counts.
+  const last = [...new Map(explanation?.placings.map((one) => [one.part, one])).values()];
+  const told = explanation && (last.length ? last.map(placing) : h("p", "No placing is known."));
   const ontoggle = ({ target }) => target.open && explain();
   return h("details.card", { ontoggle }, h("summary", "Where it was placed, and why"), told);
 }

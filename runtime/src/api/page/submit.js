@@ -90,8 +90,9 @@ export function show(place, signal) {
     check();
     keep(editor.text);
   });
-  place.onkeydown = (event) =>
-    event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.repeat && submit();
+  place.addEventListener("keydown", ({ key, ctrlKey, metaKey, repeat }) => {
+    if (key === "Enter" && (ctrlKey || metaKey) && !repeat) submit();
+  });
   render(
     head,
     h("h1", "Submit a plan"),
@@ -115,7 +116,7 @@ function keep(text) {
 
 function opener(editor) {
   const onchange = async ({ target }) => {
-    editor.replace(await target.files[0].text());
+    editor.text = await target.files[0].text();
     target.value = "";
   };
   const onclick = ({ target }) => target.nextSibling.click();

@@ -13,7 +13,7 @@ export const began = (of) => Math.max(Math.min(of.measured_until - of.second, of
 export const reach = (job) => Math.max(0, ...job.workflows.map((of) => of.measured_until));
 
 export function charts(watch, chosen, state, change) {
-  const span = Math.max(Math.ceil(reach(watch.job)), watch.job.terminal ? 1 : 10);
+  const span = Math.max(reach(watch.job), watch.job.terminal ? 1 : 10);
   state.charts ??= plotted(watch, chosen.slice(0, LINES_MAX), state.findings, span);
   const note = `The charts have the first ${LINES_MAX} of ${chosen.length} workflows; choose one above.`;
   return [
@@ -48,7 +48,9 @@ function plotted(watch, chosen, findings, span) {
         line(0, "dropped", "c1", (one, width) => one.dropped / width),
       ]
     : each((one, width) => (one.failed + one.dropped) / width);
-  const late = spans.flat().filter(({ window }) => !window.complete);
+  const late = chosen.flatMap((of) => spansOf(of, watch.doubts(of.name)));
+  // Red is for what has happened.
+  for (const one of wrong) if (isOne && !one.points.some(({ value }) => value)) one.color = "plain";
   const lost =
     findings?.losses.filter((loss) => chosen.some(({ name }) => name === loss.workflow)) ?? [];
   const bands = [...joined(late, "doubtful"), ...joined(lost, "bad")];

@@ -23,6 +23,8 @@ export class Watch {
   #onChange;
   #isFilling = false;
   #hasHoles = false;
+  // By workflow, the spans between its windows that the gate could not fill.
+  #holes = new Map();
 
   constructor(id, signal, onChange) {
     [this.#path, this.#signal, this.#onChange] = [`/v1/jobs/${id}`, signal, onChange];
@@ -39,10 +41,16 @@ export class Watch {
         // It has ended, and is only in the archive by now.
         if (problem.status === 410) this.#take(await ask(this.#path, { signal }));
         else if (problem.isPassing === false) throw problem;
-        if (problem.status === 429) await pause(problem.retry_after * 1e3, signal);
+        if (problem.status === 429) await pause(problem.waitMs, signal);
       }
       await pause(this.job.terminal ? 0 : AGAIN_MS, signal);
     }
+  }
+
+  // The spans of a workflow's plan time that not every shard reported in time, or none.
+  doubts(name) {
+    const late = this.windows.get(name)?.filter((one) => !one.complete) ?? [];
+    return [...late, ...(this.#holes.get(name) ?? [])];
   }
 
   // `EventSource` cannot send a token.
@@ -101,9 +109,14 @@ export class Watch {
       const stats = await ask(`${this.#path}/stats`, { signal: this.#signal }).catch(() => null);
       for (const { name, windows } of stats?.workflows ?? []) {
         const known = this.windows.get(name) ?? [];
-        this.windows.set(
+        const all = known.length > WINDOWS_MAX ? merged(windows, known) : merged(known, windows);
+        const between = all
+          .slice(1)
+          .map(({ from }, nth) => ({ from: all[nth].until, until: from }));
+        this.windows.set(name, all);
+        this.#holes.set(
           name,
-          known.length > WINDOWS_MAX ? merged(windows, known) : merged(known, windows),
+          between.filter(({ from, until }) => from < until),
         );
       }
       this.#onChange();
