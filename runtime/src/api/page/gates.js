@@ -115,14 +115,15 @@ const parsed = async (response) => (response.status === 204 ? null : response.js
 export const order = (path, options) =>
   ask(path, { ...options, method: "POST", signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
 
-// Tells `take` the document or the problem, so often.
+// Tells `take` the document, so often, or why the gate keeps refusing it. That no gate answers at
+// all, `link` says.
 export async function poll(path, everyMs, signal, take) {
   while (!signal.aborted) {
-    const told = await ask(path, { signal }).then(
-      (said) => [said],
-      (problem) => [null, problem],
-    );
-    if (!signal.aborted) take(...told);
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_WITHIN_MS)]);
+    const said = await ask(path, { signal: limit }).catch((problem) => problem);
+    if (signal.aborted) return;
+    if (!(said instanceof Error)) take(said, null);
+    else if (said.status) take(null, said);
     await pause(everyMs, signal);
   }
 }

@@ -69,7 +69,8 @@ function view(watch, state, { change, explain, act }) {
   if (!job) return [h("div.title", h("h1", state.id)), failure(state.problem)];
   const chosen = job.workflows.filter((one) => !state.workflow || one.name === state.workflow);
   const isMeasured = job.workflows.length > 0 && !isWaiting(job);
-  document.title = `${job.name} ${job.id}: ${state.findings?.headline ?? standing(job)[1]} · Hyperscale`;
+  const stands = state.findings?.headline ?? standing(job)[1];
+  document.title = `${job.name} ${job.id}: ${stands} · Hyperscale`;
   return [
     title(job, state, change),
     failure(state.problem),
@@ -169,15 +170,15 @@ function alarms(watch) {
   const dropped = sum(job.workflows, (of) => metric(of, "dropped_iterations")?.count ?? 0);
   const saturated = sum(job.workflows, (of) => of.saturated_seconds);
   return [
-    job.status === "running" &&
+    job.workflows.some(isRunning) &&
       silent > SILENT_AFTER_MS &&
       `No news for ${seconds(Math.round(silent / 1e3))}: this is the last that was heard.`,
     missing > 0 && `Nothing is heard of ${several(missing, "shard")}.`,
     doubtful > 0 &&
-      `Figures of ${seconds(doubtful)} are late or missing (shaded). The result will say whether load is lost.`,
+      `Figures of ${seconds(doubtful)} are late or missing; the result will say what is lost.`,
     dropped > 0 && `${several(dropped, "iteration")} dropped: planned and not issued.`,
     saturated > 0 &&
-      "The load generator has been at its limit: what was measured then tells of it, not of the target.",
+      "The generator has been at its limit: figures of that time tell of it, not of the target.",
   ].filter(Boolean);
 }
 

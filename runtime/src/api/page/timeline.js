@@ -15,7 +15,7 @@ export const reach = (job) => Math.max(0, ...job.workflows.map((of) => of.measur
 export function charts(watch, chosen, state, change) {
   const span = Math.max(reach(watch.job), watch.job.terminal ? 1 : 10);
   state.charts ??= plotted(watch, chosen.slice(0, LINES_MAX), state.findings, span);
-  const note = `The charts have the first ${LINES_MAX} of ${chosen.length} workflows; choose one above.`;
+  const note = `These are ${LINES_MAX} of ${chosen.length} workflows; choose one above.`;
   return [
     h(
       "div.charts",

@@ -22,7 +22,8 @@ export class Watch {
   #signal;
   #onChange;
   #isFilling = false;
-  #hasHoles = false;
+  // The gate may have windows that the page lacks.
+  #isBehind = false;
   // By workflow, the spans between its windows that the gate could not fill.
   #holes = new Map();
 
@@ -93,9 +94,9 @@ export class Watch {
       const known = this.windows.get(name) ?? [];
       const until = known.at(-1)?.until ?? 0;
       if (window.from >= until) this.windows.set(name, [...known, window]);
-      this.#hasHoles ||= window.from > until || known.length > WINDOWS_MAX;
+      this.#isBehind ||= window.from > until || known.length > WINDOWS_MAX;
     }
-    this.#hasHoles ||= job.terminal;
+    this.#isBehind ||= job.terminal;
     this.#fill();
     this.#onChange();
   }
@@ -103,8 +104,8 @@ export class Watch {
   async #fill() {
     if (this.#isFilling) return;
     this.#isFilling = true;
-    while (this.#hasHoles && !this.#signal.aborted) {
-      this.#hasHoles = false;
+    while (this.#isBehind && !this.#signal.aborted) {
+      this.#isBehind = false;
       // The totals are worth showing without.
       const stats = await ask(`${this.#path}/stats`, { signal: this.#signal }).catch(() => null);
       for (const { name, windows } of stats?.workflows ?? []) {
