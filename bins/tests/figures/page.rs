@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 use hyperscale_runtime::trust::{Anchor, client_of_gates};
+use reqwest::RequestBuilder;
 use sim::scenario::{Cluster as _, Node, Topology};
 use tokio::runtime::Runtime;
 
@@ -96,7 +97,7 @@ fn longest(browser: &mut Browser) -> String {
     }
 }
 
-/// Each asks for a path, reads all of it and pauses, and has the page's pulse; until this is dropped.
+/// Each reads a path again and again, and has the page's pulse; until this is dropped.
 fn watchers(cluster: &Real, count: usize, path: &str, pause: Duration) -> Runtime {
     let runtime = runtime_in(&cluster.network);
     let asked = [(path, pause), ("/v1/cluster", Duration::from_secs(1))];
@@ -106,14 +107,20 @@ fn watchers(cluster: &Real, count: usize, path: &str, pause: Duration) -> Runtim
         let request = request.bearer_auth(cluster.token.reveal());
         runtime.spawn(async move {
             loop {
-                let answer = request.try_clone().unwrap().send().await.unwrap();
-                let mut answer = answer.error_for_status().unwrap();
-                while answer.chunk().await.unwrap().is_some() {}
+                if let Err(error) = read(request.try_clone().unwrap()).await {
+                    println!("a watcher asks again: {error}");
+                }
                 tokio::time::sleep(pause).await;
             }
         });
     }
     runtime
+}
+
+async fn read(request: RequestBuilder) -> reqwest::Result<()> {
+    let mut answer = request.send().await?.error_for_status()?;
+    while answer.chunk().await?.is_some() {}
+    Ok(())
 }
 
 /// The percent of a core that the gate takes over the next span.

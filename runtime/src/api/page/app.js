@@ -7,7 +7,7 @@
 //   editor, completion                    what submit is made of
 //   dom, format                           elements; numbers and states in words
 //
-// A view draws into its place until its signal ends it. No address changes anything by being opened.
+// A view draws into its place until its signal ends it. Opening an address changes nothing.
 
 import * as cluster from "./cluster.js";
 import * as compare from "./compare.js";

@@ -101,7 +101,12 @@ function paths({ color, points }, x, y, kinds) {
       : spot((from + until) / 2, value);
   const drawn = stretches.map((all) => {
     const [first, last] = [all[0], all.at(-1)];
-    const line = `M${spot(first.from, first.value)}L${all.map(spots).join("L")}L${spot(last.until, last.value)}`;
+    const corners = [
+      spot(first.from, first.value),
+      ...all.map(spots),
+      spot(last.until, last.value),
+    ];
+    const line = `M${corners.join("L")}`;
     return { line, area: `${line}V${SIZE}H${x(first.from).toFixed(1)}Z` };
   });
   return kinds.map((kind) =>

@@ -35,7 +35,7 @@ export function show(place, signal) {
 
 function view(cluster, { machines, warnings, problem, reached }) {
   const { flow, members, datacenters } = cluster;
-  const load = `${count(flow.running)} of at most ${several(flow.running_max, "job")} run, ${count(flow.waiting)} wait`;
+  const load = `${flow.running} of at most ${flow.running_max} jobs run, ${flow.waiting} wait`;
   return [
     h("div.title", h("h1", "Cluster"), h("span.aside", load)),
     failure(problem),
@@ -156,8 +156,9 @@ function spares(reached) {
           h("a", { href: gate, target: "_blank" }, gate),
           " does not answer this browser",
         );
-  const advice = `A gate that runs and does not answer: open it once and accept its certificate, and open this
-    page by the address that the cluster has for its gate.`;
+  const advice =
+    "A gate that runs and does not answer: open it once and accept its certificate, " +
+    "and open this page by the address that the cluster has for its gate.";
   const lacks = [...reached.values()].includes(null);
   return card(
     "Where this page can go on when its gate is lost",

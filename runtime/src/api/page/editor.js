@@ -6,8 +6,18 @@ import { offers } from "./completion.js";
 import { h, render } from "./dom.js";
 
 const OFFERS_SHOWN = 8;
-const PARTS =
-  /(?<comment>(?<!\S)#.*)|(?<key>[\w.-]+(?=:(?: |$)))|(?<filled>\$\{[^}]*\})|(?<quoted>"(?:\\.|[^"\\])*")/g;
+const KINDS = {
+  comment: /(?<!\S)#.*/,
+  key: /(?<![\w.-])[\w.-]+(?=:(?: |$))/,
+  filled: /\$\{[^}]*\}/,
+  quoted: /"(?:\\.|[^"\\])*"/,
+};
+const PARTS = new RegExp(
+  Object.entries(KINDS)
+    .map(([kind, { source }]) => `(?<${kind}>${source})`)
+    .join("|"),
+  "g",
+);
 // Where more is on a line it is data, and has no colors.
 const COLORED_MAX = 1000;
 

@@ -1,6 +1,6 @@
 // The way to the cluster: the token, the gate that is asked, and another when that one is lost.
 //
-// Only `attend` changes gates. A request just fails, and is sent again to whichever gate it is then.
+// Only `attend` changes gates. A request just fails, and is sent again to the one chosen.
 // A page that nobody sees asks nothing: a browser has six connections to a gate for all its tabs.
 
 const PULSE_MS = 1000;
