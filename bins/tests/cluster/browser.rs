@@ -12,9 +12,13 @@ use crate::network::Network;
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// It reads commands from descriptor 3 and answers on 4, which reach into a network namespace.
-const START: &str = "exec chromium --headless --remote-debugging-pipe --disable-gpu --no-first-run \
-    --disable-background-networking --disable-component-update --no-proxy-server \
-    --window-size=1280,900 \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1";
+const START: &str = "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1";
+const CHROMIUM: &str = "chromium --headless --remote-debugging-pipe --window-size=1280,900 \
+    --disable-gpu --no-first-run --no-proxy-server --disable-extensions \
+    --disable-background-networking --disable-component-update \
+    --disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,WebUIReloadButton";
+/// As root it would raise its own priority, and starve the nodes of all tests while it starts.
+const MODEST: [&str; 3] = ["setpriv", "--bounding-set", "-sys_nice"];
 
 /// A browser with one tab and a new profile.
 #[derive(Debug)]
@@ -32,8 +36,10 @@ impl Browser {
     pub(crate) fn start(network: &Network) -> Self {
         let profile = tempfile::tempdir().unwrap();
         let mut command = network.client_command("sh");
-        command.args(["-c", START, "sh", &format!("--user-data-dir={}", profile.path().display())]);
-        command.args(rustix::process::geteuid().is_root().then_some("--no-sandbox"));
+        let is_root = rustix::process::geteuid().is_root();
+        command.args(["-c", START, "sh"]).args(MODEST.iter().filter(|_| is_root));
+        command.args(CHROMIUM.split(' ')).args(is_root.then_some("--no-sandbox"));
+        command.arg(format!("--user-data-dir={}", profile.path().display()));
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let answers = BufReader::new(process.stdout.take().unwrap());
         let complaints = Vec::new();
