@@ -7,4 +7,5 @@ mod hoards;
 mod hostile;
 mod life;
 mod outputs;
+mod page;
 mod upgrade;
