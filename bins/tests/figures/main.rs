@@ -33,8 +33,8 @@ shared! {
 mod chaos;
 mod drive;
 mod history;
-mod sinks;
 mod page;
+mod sinks;
 
 use std::process::ExitCode;
 

@@ -1,12 +1,15 @@
 //! What clients make a gate hold before it has judged them: bodies, plans that are being checked,
-//! and watchers. Each is bounded in all and by client, and a body has to keep coming.
+//! answers that are being drawn, and watchers. Each is bounded in all and by client, and a body has
+//! to keep coming.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::body::{Body, BodyDataStream};
+use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -14,6 +17,7 @@ use hyperscale_core::ids::NodeId;
 use hyperscale_core::limits::PLAN_BYTES_MAX;
 use hyperscale_core::plan::Plan;
 use serde::de::DeserializeOwned;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
@@ -107,23 +111,6 @@ impl Api {
         self.intake.checkers.check(self.site.checker.as_ref(), text).await
     }
 
-    /// An answer that may have megabytes: it is fetched and drawn in its turn, and not on a thread
-    /// that a cancel needs.
-    pub(super) async fn drawn<T: Send + 'static>(
-        &self,
-        fetch: impl Future<Output = Answer<T>>,
-        draw: impl FnOnce(T) -> Response + Send + 'static,
-    ) -> Answer<Response> {
-        let own = self.intake.places_of(&self.caller.name).acquire_owned().await;
-        let turn = self.intake.drawing.clone().acquire_owned().await;
-        let fetched = fetch.await?;
-        let drawn = tokio::task::spawn_blocking(move || {
-            let _held = (own, turn);
-            draw(fetched)
-        });
-        Ok(drawn.await.map_err(|_| Problem::unexpected())?)
-    }
-
     /// What a body says in JSON.
     pub(super) async fn json<T: DeserializeOwned>(&self, body: Body) -> Answer<T> {
         let (bytes, _share) = self.read(body, JSON_BYTES_MAX).await?;
@@ -147,6 +134,18 @@ impl Api {
         }
         Ok((bytes, share))
     }
+}
+
+/// Has an answer that may have megabytes made in its turn, and not on a thread that a cancel needs.
+pub(super) async fn drawn(api: Api, request: Request, next: Next) -> Answer<Response> {
+    // Its plans do not wait for what a client reads.
+    let own = api.intake.places_of(&format!("\n{}", api.caller.name)).acquire_owned().await;
+    let (turn, runtime) = (api.intake.drawing.clone().acquire_owned().await, Handle::current());
+    let drawn = tokio::task::spawn_blocking(move || {
+        let _held = (own, turn);
+        runtime.block_on(next.run(request))
+    });
+    Ok(drawn.await.map_err(|_| Problem::unexpected())?)
 }
 
 impl Paced {

@@ -76,6 +76,9 @@ const COPIED_WITHIN: Duration = Duration::from_secs(1);
 /// and it is looked so often whether they are there.
 const COPIED_EVERY: Duration = Duration::from_millis(20);
 
+/// How the paths end whose answers take a core for a while.
+const DRAWN: [&str; 5] = ["/result", "/report", "/stats", "/findings", "/comparison"];
+
 const OPENAPI: &str = include_str!("openapi.json");
 
 /// The APIs of other gates, `host:port`.
@@ -138,7 +141,11 @@ pub async fn serve(
     let (learn, known) = watch::channel(Known::default());
     let api = Api { known, stopping: stopping.clone(), ..Api::new(gate, site) };
     let mut router = Router::new();
-    for (_, path, need, handler) in routes() {
+    for (_, path, need, mut handler) in routes() {
+        if DRAWN.iter().any(|end| path.ends_with(end)) {
+            let drawn = middleware::from_fn_with_state(api.clone(), intake::drawn);
+            handler = handler.route_layer(drawn);
+        }
         let checked = middleware::from_fn_with_state((api.clone(), need), access::checked);
         router = router.route(path, handler.route_layer(checked));
     }
