@@ -63,10 +63,9 @@ pub(crate) fn watched() -> String {
         memory.push(cluster.vitals(0).last().map_or(0, |(_, kib)| kib >> 10));
     }
     browser.sees("tbody th", "/s49");
-    let most = shares.into_iter().fold(0.0, f64::max);
     format!(
-        "50 watchers of 50 steps: the gate took {most:.1} % of a core in its worst minute, and \
-         {alone:.1} % without them; MB by the minute: {memory:?}; {}",
+        "50 watchers of 50 steps, by the minute: the gate took {shares:.1?} % of a core \
+         ({alone:.1} without them) and {memory:?} MB; {}",
         longest(&mut browser)
     )
 }

@@ -157,18 +157,23 @@ impl Feed {
         let Reply::Watching { updates, truncated } = self.api.ask(command).await? else {
             return Err(Box::new(Problem::unexpected()));
         };
-        let mut room = self.history;
-        let fits = |update: &&Update| {
-            let had_room = room > 0;
-            room = room.saturating_sub(text(&update.view).len());
-            had_room
-        };
-        let skipped = updates.len() - updates.iter().rev().take_while(fits).count();
-        if truncated || skipped > 0 {
+        let (mut room, mut fitting) = (self.history, Vec::new());
+        for update in updates.iter().rev() {
+            if room == 0 {
+                break;
+            }
+            // Only the newest still has its histograms, and so reads as it did live.
+            let is_newest = fitting.is_empty();
+            let text =
+                if is_newest { self.api.rendered.of(update) } else { text(&update.view).into() };
+            room = room.saturating_sub(text.len());
+            fitting.push((update, text));
+        }
+        if truncated || fitting.len() < updates.len() {
             self.ready.push_back(Event::default().event("truncated").data("{}"));
         }
-        for update in &updates[skipped..] {
-            self.push(update, &text(&update.view));
+        for (update, text) in fitting.into_iter().rev() {
+            self.push(update, &text);
         }
         Ok(())
     }
