@@ -6,7 +6,7 @@ import { poll } from "./gates.js";
 
 const EVERY_MS = 2000;
 // Laying out a thousand rows at once would hold the page up.
-const ROWS = 100;
+const ROWS = 50;
 
 export function show(place, signal) {
   const state = { jobs: null, problem: null, filter: "", page: 0, chosen: new Set() };
