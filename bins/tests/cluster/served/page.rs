@@ -133,7 +133,8 @@ fn goes_on(browser: &mut Browser, dead: &str) {
     let link = "document.querySelector('.link').innerText";
     browser.wait(&format!("{link} && !{link}.includes({dead:?})"));
     let (linked, before) = (killed.elapsed(), browser.value(REQUESTS));
-    browser.wait(&format!("{REQUESTS} > {before}"));
+    // More than one update of the dead gate adds, which may not have been drawn yet.
+    browser.wait(&format!("{REQUESTS} > {before} + 135"));
     println!(
         "the page had another gate after {linked:.1?}, figures after {:.1?}",
         killed.elapsed()
