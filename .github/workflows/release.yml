@@ -10,18 +10,19 @@ jobs:
   build:
     strategy:
       matrix:
-        # The oldest there are: a binary needs a C library no older than the one it was built with.
-        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
+    # A binary needs a C library no older than the one it was built with. This is the oldest that
+    # loads packed relocations, without which it has more than 20 MB.
+    container: rust:1.95-bookworm
     steps:
       - uses: actions/checkout@v5
-      - run: rustup default 1.95
       - run: cargo run --release --locked -- run bins/examples/quickstart.yaml
-      - run: .ci/package "$RUNNER_TEMP"
+      - run: .ci/package target
       - uses: actions/upload-artifact@v5
         with:
           name: ${{ matrix.runner }}
-          path: ${{ runner.temp }}/hyperscale-*.tar.gz
+          path: target/hyperscale-*.tar.gz
 
   # Also the advisories, which need the internet and so are no part of .ci/run.
   dependencies:

@@ -121,6 +121,9 @@ impl<'a> Sheet<'a> {
         self.out.gap();
         self.out.key(0, "thresholds");
         self.out.entry(2, "http_req_failed", &Json::List(vec!["rate<0.01".into()]));
+        if self.requests.iter().any(|of| of.fields.iter().any(|(name, _)| *name == "check")) {
+            self.out.entry(2, "checks", &Json::List(vec!["rate>0.99".into()]));
+        }
     }
 
     fn workflow(&mut self, name: &str, requests: &[Request]) {

@@ -59,7 +59,7 @@ fn lines_add_up_to_what_the_target_saw_and_documents_have_the_thresholds() {
     assert_eq!(column.join(" "), format!("requests {requests:?}").replace(['[', ']', ','], ""));
     assert!(summary.outputs.iter().map(|of| of.sent).eq([requests.len() as u64; 2]));
 
-    assert!(read("junit.xml").contains(r#"tests="3" failures="1" errors="0""#));
+    assert!(read("junit.xml").contains(r#"tests="4" failures="1" errors="0""#));
     assert!(read("summary.md").contains(&format!("| **http_reqs** | {seen} |")));
 }
 

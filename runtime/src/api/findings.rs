@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::access::Need;
 use super::{Answer, Api, Problem, jobs};
 use crate::compare::Comparison;
-use crate::summary::{Summary, Tone};
+use crate::summary::{Summary, Tone, count_of};
 
 /// Runs of one side of a comparison: all are in memory at once, with their windows.
 const RUNS_MAX: usize = 10;
@@ -25,6 +25,9 @@ pub(super) struct Sides {
 pub(super) async fn of_job(api: Api, Path(id): Path<String>) -> Answer<Json<Value>> {
     let summary = jobs::with_windows(&api, id).await?;
     let (Summary { results, cluster, .. }, (tone, headline)) = (&summary, summary.headline());
+    // Thresholds may bear it, but the page promises that green is all of the load.
+    let is_short = count_of(&results.metrics, "dropped_iterations") > 0;
+    let tone = if tone == Tone::Good && is_short { Tone::Doubtful } else { tone };
     let thresholds = results.thresholds.iter().map(|one| {
         let miss = summary.miss(one).unwrap_or_default();
         row(one.tone(), &[one.metric.clone(), one.expression.clone(), one.reading(), miss])

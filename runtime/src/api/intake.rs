@@ -3,16 +3,17 @@
 //! to keep coming.
 
 use std::collections::HashMap;
+use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use axum::body::{Body, BodyDataStream};
+use axum::body::{Body, BodyDataStream, to_bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use bytes::Bytes;
-use futures_util::StreamExt as _;
+use futures_util::{StreamExt as _, stream};
 use hyperscale_core::ids::NodeId;
 use hyperscale_core::limits::PLAN_BYTES_MAX;
 use hyperscale_core::plan::Plan;
@@ -32,6 +33,8 @@ const JSON_BYTES_MAX: usize = 64 << 10;
 /// A body has so long, and a second more for so many bytes that come of it.
 const BODY_WITHIN: Duration = Duration::from_secs(5);
 const BODY_BYTES_PER_SECOND: f64 = 32_768.0;
+/// An answer of no more bytes is not counted.
+const PIECE_BYTES: usize = 128 << 10;
 
 #[derive(Debug)]
 pub(super) struct Intake {
@@ -43,6 +46,8 @@ pub(super) struct Intake {
     working: Mutex<HashMap<String, Arc<Semaphore>>>,
     /// Results, reports and windows that are being drawn.
     drawing: Arc<Semaphore>,
+    /// Bytes of those that have not been read yet.
+    answers: Shares,
     pub(super) uploads: Shares,
     pub(super) watchers: Shares,
     /// Watchers that are being told what was, which is large until it is cut down.
@@ -66,6 +71,7 @@ impl Default for Intake {
             checkers: Checkers::default(),
             working: Mutex::default(),
             drawing: Arc::new(Semaphore::new(3)),
+            answers: Shares::new(384 << 20, 96 << 20),
             uploads: Shares::new(16, 4),
             watchers: Shares::new(256, 64),
             catching_up: Semaphore::new(4),
@@ -145,7 +151,20 @@ pub(super) async fn drawn(api: Api, request: Request, next: Next) -> Answer<Resp
         let _held = (own, turn);
         runtime.block_on(next.run(request))
     });
-    Ok(drawn.await.map_err(|_| Problem::unexpected())?)
+    let (mut head, body) = drawn.await.map_err(|_| Problem::unexpected())?.into_parts();
+    let bytes = to_bytes(body, usize::MAX).await.map_err(|_| Problem::unexpected())?;
+    if bytes.len() <= PIECE_BYTES {
+        return Ok(Response::from_parts(head, bytes.into()));
+    }
+    let share = api.intake.answers.take(&api.caller.name, bytes.len());
+    let share = share.ok_or_else(Problem::too_busy)?;
+    head.headers.insert(header::CONTENT_LENGTH, bytes.len().into());
+    // In pieces, so that it counts for as long as its client takes to read it.
+    let pieces = (0..bytes.len()).step_by(PIECE_BYTES).map(move |from| {
+        let _held = &share;
+        Ok::<_, Infallible>(bytes.slice(from..bytes.len().min(from + PIECE_BYTES)))
+    });
+    Ok(Response::from_parts(head, Body::from_stream(stream::iter(pieces))))
 }
 
 impl Paced {

@@ -77,7 +77,8 @@ const COPIED_WITHIN: Duration = Duration::from_secs(1);
 const COPIED_EVERY: Duration = Duration::from_millis(20);
 
 /// How the paths end whose answers take a core for a while.
-const DRAWN: [&str; 5] = ["/result", "/report", "/stats", "/findings", "/comparison"];
+const DRAWN: [&str; 7] =
+    ["/result", "/report", "/stats", "/findings", "/comparison", "/reading", "/v1/metrics"];
 
 const OPENAPI: &str = include_str!("openapi.json");
 

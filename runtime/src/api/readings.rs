@@ -33,6 +33,11 @@ use crate::outputs::{self, Kind, Reading, Source};
 const SHOWN_FOR: Duration = Duration::from_secs(120);
 /// and so many of those.
 const ENDED_MAX: usize = 64;
+/// A scrape that has so many bytes of a tenant takes no further job of it,
+const TENANT_BYTES: usize = 16 << 20;
+/// nor any once it has so many in all. This gauge counts those.
+const SCRAPE_BYTES: usize = 48 << 20;
+const LEFT_OUT: &str = "hyperscale_jobs_left_out";
 /// Updates can be missed, so without any for so long the gate is asked.
 const ASK_AFTER: Duration = Duration::from_secs(2);
 /// A gate that is busy sheds questions. They are repeated after these pauses.
@@ -134,7 +139,6 @@ pub(super) async fn reading(
 }
 
 pub(super) async fn scrape(api: Api) -> Answer<Response> {
-    let _turn = api.intake.catching_up.acquire().await;
     let (Reply::Jobs(jobs), Reply::Cluster(cluster)) =
         (api.ask(Command::List).await?, api.ask(Command::Cluster).await?)
     else {
@@ -146,8 +150,13 @@ pub(super) async fn scrape(api: Api) -> Answer<Response> {
     let seen = || jobs.iter().filter(|job| api.caller.sees(&job.tenant));
     let live = seen().filter(|job| has_begun(job.status) && !job.status.is_terminal());
     let shown = Vec::from_iter(live.chain(seen().filter(is_recent).take(ENDED_MAX)));
-    let mut readings = Vec::new();
+    let (mut readings, mut spent, mut left_out) = (Vec::new(), HashMap::<_, usize>::new(), 0);
     for job in shown {
+        let own = spent.get(&job.tenant).copied().unwrap_or(0);
+        if own >= TENANT_BYTES || spent.values().sum::<usize>() >= SCRAPE_BYTES {
+            left_out += 1;
+            continue;
+        }
         let mut reading = match api.owned(job.job).await {
             Ok(view) => Reading::of(&view, true, WallTime::default()),
             // It is another gate's, or between two.
@@ -157,12 +166,16 @@ pub(super) async fn scrape(api: Api) -> Answer<Response> {
             Err(problem) => return Err(problem),
         };
         reading.tenant = Some(job.tenant.to_string());
+        spent.insert(&job.tenant, own + reading.exposed_bytes());
         // It may have ended since it was listed.
         readings.extend((leads || !reading.terminal).then_some(reading));
     }
-    let text = tokio::task::spawn_blocking(move || outputs::exposition(&readings)).await;
+    let mut text = outputs::exposition(&readings);
+    if left_out > 0 {
+        text += &format!("# TYPE {LEFT_OUT} gauge\n{LEFT_OUT} {left_out}\n");
+    }
     let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
-    Ok((kind, text.map_err(|_| Problem::unexpected())?).into_response())
+    Ok((kind, text).into_response())
 }
 
 /// Follows every job that the gate publishes, as it does those that it owns. For ever.

@@ -263,9 +263,9 @@ impl Subject<'_> {
                 Some(Requests { family, count, rate, judged: count, failed, duration, latency })
             }
             Self::Step { workflow, step } => {
-                let found =
-                    run.steps().find(|(of, one, _)| of.name == workflow && one.name == step);
-                found.map(|(.., requests)| requests)
+                let workflow = run.results.workflows.iter().find(|of| of.name == workflow)?;
+                let mut named = workflow.steps.iter().filter(|of| of.name == step);
+                named.find_map(|step| Requests::among(&step.metrics).next())
             }
         }
     }

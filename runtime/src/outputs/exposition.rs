@@ -27,6 +27,18 @@ pub(crate) fn text(jobs: &[Reading]) -> String {
     families.into_values().collect()
 }
 
+impl Reading {
+    /// About the bytes of its lines.
+    pub(crate) fn exposed_bytes(&self) -> usize {
+        let of_series = self.series.iter().map(|series| {
+            let labels = self.labels(series);
+            let labels = labels.iter().map(|(label, value)| label.len() + value.len() + 4);
+            (labels.sum::<usize>() + 70) * series.samples().into_iter().count()
+        });
+        of_series.sum()
+    }
+}
+
 fn escaped(value: &str) -> String {
     value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

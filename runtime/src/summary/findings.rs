@@ -38,7 +38,7 @@ impl Summary {
         (tone, if flaws.is_empty() { verdict } else { format!("{verdict}; {flaws}") })
     }
 
-    fn flaws(&self) -> Vec<String> {
+    pub(crate) fn flaws(&self) -> Vec<String> {
         let results = &self.results;
         let has_failed = |one: &&Workflow| one.status == "failed";
         let requests = Requests::among(&results.metrics).map(|of| of.failed).sum();

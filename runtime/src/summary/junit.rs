@@ -1,5 +1,5 @@
-//! The summary as JUnit XML, which CI systems show as tests: one for the job, one for each
-//! threshold. None fails unless the exit code says so too, so checks are only in the text.
+//! The summary as JUnit XML, which CI systems show as tests: one for the job, one for its errors,
+//! and one for each threshold. Where thresholds say which errors are bearable, that test is skipped.
 //!
 //! There is no standard. This has what Jenkins, GitLab and the actions for GitHub read.
 
@@ -15,7 +15,8 @@ impl Summary {
     /// As JUnit XML.
     pub fn junit(&self) -> String {
         let thresholds = self.results.thresholds.iter().map(|one| self.case_of(one));
-        let cases = Vec::from_iter([self.case()].into_iter().chain(thresholds));
+        let cases =
+            Vec::from_iter([self.case(), self.case_of_errors()].into_iter().chain(thresholds));
         let verdicts = || cases.iter().filter_map(|case| case.verdict.as_ref());
         let [failures, errors, skipped] = ["failure", "error", "skipped"]
             .map(|element| verdicts().filter(|(of, _)| *of == element).count());
@@ -46,7 +47,14 @@ impl Summary {
         let is_whole = self.status == "completed" && !self.degraded;
         let why = || Vec::from_iter([self.headline().1].into_iter().chain(self.warnings()));
         let verdict = (!is_whole).then(|| ("error", why().join("; ")));
-        Case { name: "the job completes with all its load".to_owned(), verdict }
+        Case { name: "the job completes, and no load is lost".to_owned(), verdict }
+    }
+
+    fn case_of_errors(&self) -> Case {
+        let flaws = Some(self.flaws().join(", ")).filter(|flaws| !flaws.is_empty());
+        let element = if self.results.thresholds.is_empty() { "failure" } else { "skipped" };
+        let name = "nothing fails, and no iteration is dropped".to_owned();
+        Case { name, verdict: flaws.map(|flaws| (element, flaws)) }
     }
 
     fn case_of(&self, threshold: &Threshold) -> Case {

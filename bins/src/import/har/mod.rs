@@ -149,12 +149,15 @@ impl<'a> Session<'a> {
         }
         if chain.len() > 1 {
             request.notes.push(format!("Redirects lead to {}.", last.title()));
+            request.fields.extend(arrival(last).map(|check| ("check", check)));
         } else if last.location().is_some() {
             request.fields.push(("redirects", 0.into()));
         }
         // Without its conditions a request that was answered with 304 gets all.
         let status = last.status().map(|status| if status == 304 { 200 } else { status });
-        if let Some(status) = status.filter(|status| *status >= 400 || self.args.status_checks) {
+        // Who is sent to a login page gets 200, which tells nothing only where that was recorded.
+        let is_telling = |status: &u16| matches!(status, 201..=205 | 400..);
+        if let Some(status) = status.filter(|of| is_telling(of) || self.args.status_checks) {
             request.fields.push(("expect", Json::pair("status", status.into())));
         }
         Some(request)
@@ -201,4 +204,18 @@ impl<'a> Session<'a> {
         };
         Some((own, literal(format!("{} {title}", own + 1).trim_end())))
     }
+}
+
+/// The check that redirects end where they did: a login that fails mostly ends at its form, with
+/// 200. Of the path it takes the words before the first that may be an id or a credential.
+fn arrival(last: &Entry<'_>) -> Option<Json> {
+    let is_word = |part: &&str| {
+        (1..=24).contains(&part.len())
+            && part.bytes().all(|of| of.is_ascii_lowercase() || b"-_.".contains(&of))
+    };
+    let words = last.url.as_ref()?.path_segments()?.take_while(is_word);
+    let path: String = words.flat_map(|word| ["/", word]).collect();
+    // Not in the query, where a login page notes whence one came.
+    let test = format!(r#"matches(url, "^[a-z]+://[^/]*{path}")"#);
+    (!path.is_empty()).then(|| Json::pair(&format!("ends at {path}"), Json::Text(test)))
 }

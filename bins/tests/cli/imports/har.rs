@@ -194,3 +194,24 @@ fn a_long_recording_keeps_within_what_a_plan_may_have() {
     let sent = desk.sent(&server, "");
     assert_eq!((sent.len(), sent[0].body.as_str()), (59, "a=1+2&b=%24%7Bc%7D"));
 }
+
+#[test]
+fn a_login_that_ends_at_its_form_again_does_not_pass() {
+    let server = Server::start(|request| match request.path.as_str() {
+        "/login" => (302, "Location: /form?next=/me\r\n".to_owned(), String::new()),
+        _ => (200, String::new(), String::new()),
+    });
+    let moved = json!({"status": 302, "got": ["Location: /me"]});
+    let entries = [
+        entry("a", 0, "POST http://HOST/login", moved),
+        entry("a", 110, "GET http://HOST/me", json!({})),
+    ];
+    let desk = Desk::with(&[("in", &recording(&server.address, &entries))]);
+    let (plan, _) = desk.import("har in");
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("plan.yaml"), plan).unwrap();
+    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_hyperscale"));
+    let output = run.args(["run", "plan.yaml"]).current_dir(folder.path()).output().unwrap();
+    assert_eq!(output.status.code(), Some(99), "{output:?}");
+    has_all(&String::from_utf8_lossy(&output.stdout), &["ends at /me"]);
+}

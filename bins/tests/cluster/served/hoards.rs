@@ -139,3 +139,25 @@ fn a_body_that_repeats_a_value_beyond_its_bound_is_not_sent() {
     assert!(result["results"]["errors"].to_string().contains("more than 16 MiB"), "{output:?}");
     assert_eq!(counter(&result, "data_sent"), 0);
 }
+
+#[test]
+fn a_scrape_has_only_so_much_of_a_tenant_and_unread_answers_are_counted() {
+    let (fleet, greedy) = Tenant::of_new_cluster();
+    let step = |n| json!({"get": "/", "name": format!("{n:0>100}")});
+    let flow: Vec<_> = (0..250).map(step).collect();
+    let workflow = json!({"executor": "per-vu-iterations", "vus": 1, "flow": flow});
+    let workflows = json!({"a": workflow, "b": workflow, "c": workflow, "d": workflow});
+    let plan = json!({"base_url": "demo", "workflows": workflows});
+    for key in 0..3 {
+        let (greedy, plan) = (greedy.clone(), plan.clone());
+        let job = fleet.within(async move { greedy.submit(key, &plan).await });
+        fleet.tried(0, &format!("watch {} --quiet", job.rsplit('/').next().unwrap()));
+    }
+    let (text, unread) = fleet.within(async move {
+        let scrape = greedy.client.get(greedy.url("/v1/metrics")).bearer_auth(&greedy.token);
+        let text = scrape.try_clone().unwrap().send().await.unwrap().text().await.unwrap();
+        (text, join_all((0..10).map(|_| scrape.try_clone().unwrap().send())).await)
+    });
+    assert!(text.contains("\nhyperscale_jobs_left_out "), "{} bytes", text.len());
+    assert!(unread.iter().flatten().any(|answer| answer.status() == 429));
+}

@@ -146,7 +146,7 @@ fn goes_on(browser: &mut Browser, dead: &str) {
 fn compares_and_shows_the_cluster(browser: &mut Browser, jobs: [&str; 2]) {
     browser.reach("Jobs");
     browser.press("Enter");
-    browser.sees(".badge.good", "completed");
+    browser.sees(".badge.plain", "completed");
     let degraded = "import('/page/format.js').then((of) => \
         of.standing({ status: 'completed', degraded: true }))";
     assert_eq!(browser.value(degraded), json!(["bad", "degraded"]));

@@ -34,8 +34,7 @@ export function percent(share) {
 export const hasEnded = ({ status }) =>
   ["completed", "failed", "cancelled", "timed_out", "partial"].includes(status);
 
-// Tone and words for a job. Nothing is green before the gate has said that no load is missing,
-// which it does in a line of the list, and not in an update.
+// Tone and words for a job. None is green: a line of the list does not know whether requests failed.
 export function standing(job) {
   const words = job.status.replace("_", " ");
   if (job.position) return ["plain", `${words}, place ${job.position}`];
@@ -44,5 +43,5 @@ export function standing(job) {
   if (job.status !== "completed") return ["bad", words];
   if (job.degraded) return ["bad", "degraded"];
   if (job.thresholds_failed) return ["bad", "thresholds crossed"];
-  return [job.degraded === false ? "good" : "plain", words];
+  return ["plain", words];
 }

@@ -1,7 +1,8 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="checkout" tests="7" failures="2" errors="1" time="30.000">
-  <testsuite name="checkout" tests="7" failures="2" errors="1" time="30.000" skipped="1" timestamp="2025-12-31T23:59:59">
-    <testcase classname="checkout" name="the job completes with all its load"><error message="DEGRADED: load is missing or was not issued; 12 requests failed, 8 iterations dropped; SATURATED: the load generator was at its limit for 5 % of the time: what was measured then tells of it, not of the target; use more cores or workers; browse skipped: login did not complete">DEGRADED: load is missing or was not issued; 12 requests failed, 8 iterations dropped; SATURATED: the load generator was at its limit for 5 % of the time: what was measured then tells of it, not of the target; use more cores or workers; browse skipped: login did not complete</error></testcase>
+<testsuites name="checkout" tests="8" failures="2" errors="1" time="30.000">
+  <testsuite name="checkout" tests="8" failures="2" errors="1" time="30.000" skipped="2" timestamp="2025-12-31T23:59:59">
+    <testcase classname="checkout" name="the job completes, and no load is lost"><error message="DEGRADED: load is missing or was not issued; 12 requests failed, 8 iterations dropped; SATURATED: the load generator was at its limit for 5 % of the time: what was measured then tells of it, not of the target; use more cores or workers; browse skipped: login did not complete">DEGRADED: load is missing or was not issued; 12 requests failed, 8 iterations dropped; SATURATED: the load generator was at its limit for 5 % of the time: what was measured then tells of it, not of the target; use more cores or workers; browse skipped: login did not complete</error></testcase>
+    <testcase classname="checkout" name="nothing fails, and no iteration is dropped"><skipped message="12 requests failed, 8 iterations dropped">12 requests failed, 8 iterations dropped</skipped></testcase>
     <testcase classname="checkout" name="http_req_duration p(95)&lt;200"/>
     <testcase classname="checkout" name="http_req_duration p(99) &lt; 10"><failure message="p(99)=12.34ms, 2.34ms above the limit; worst at `login/cart`">p(99)=12.34ms, 2.34ms above the limit; worst at `login/cart`</failure></testcase>
     <testcase classname="checkout" name="http_req_failed rate&lt;0.01"/>
