@@ -18,7 +18,10 @@ mod settings;
 mod upgrade;
 mod windows;
 
+use std::path::Path;
+
 use hyperscale_runtime::child::Program;
+use hyperscale_runtime::plan_text::{Given, name_of};
 
 use crate::args::{About, Command, ConfigAction, DebugAction, SummaryMode};
 use crate::closing::Closing;
@@ -48,12 +51,7 @@ pub(crate) async fn perform(
             forecast::print(&PlanFile::read(&args.plan, &(&args.said).into())?)
         }
         Command::Run(args) => run::plan(args, color).await,
-        Command::Validate { plan, said } => {
-            let file = PlanFile::read(plan, &said.into())?;
-            let name = hyperscale_runtime::plan_text::name_of(plan);
-            output::line(format_args!("{name}: ok, {}", file.describe()))?;
-            Ok(Exit::Ok)
-        }
+        Command::Validate { plan, said } => validate(plan, &said.into()),
         Command::Compare(args) => kept::compare(args, color).await,
         Command::Report(args) => kept::report(args).await,
         Command::Doctor => doctor::print(color),
@@ -100,4 +98,10 @@ pub(crate) async fn perform(
         Command::Completions { shell } => scaffold::completions(*shell),
         Command::Man { folder } => scaffold::manual(folder),
     }
+}
+
+fn validate(plan: &Path, given: &Given) -> Result<Exit, Failure> {
+    let file = PlanFile::read(plan, given)?;
+    output::line(format_args!("{}: ok, {}", name_of(plan), file.describe()))?;
+    Ok(Exit::Ok)
 }

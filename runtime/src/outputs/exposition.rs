@@ -33,7 +33,7 @@ impl Reading {
         let of_series = self.series.iter().map(|series| {
             let labels = self.labels(series);
             let labels = labels.iter().map(|(label, value)| label.len() + value.len() + 4);
-            (labels.sum::<usize>() + 70) * series.samples().into_iter().count()
+            (labels.sum::<usize>() + 70) * series.samples().len()
         });
         of_series.sum()
     }

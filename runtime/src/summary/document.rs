@@ -308,8 +308,8 @@ pub struct Cluster {
     pub workers: u32,
     /// Of those, lost while it ran.
     pub workers_lost: u32,
-    /// Where some were: seconds by which the job outlasted its plan time, if five or more. Plan time
-    /// stands still while a datacenter has neither managers nor a worker of the job.
+    /// Where some were: seconds by which the job outlasted its plan time, if five or more. Plan
+    /// time stands still while a datacenter has neither managers nor a worker of the job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overrun: Option<f64>,
     /// Share of the planned shard time with totals; none if nothing ran.

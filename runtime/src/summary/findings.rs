@@ -82,9 +82,9 @@ impl Summary {
         all.extend(self.saturation());
         all.extend(self.cluster.overrun.map(|by| {
             format!(
-                "the job took {by:.0}s longer than its plan time, which stands still while managers \
-                 and workers are all lost: the target may have seen load up to so much later than \
-                 is said here"
+                "the job took {by:.0}s longer than its plan time, which stands still while \
+                 managers and workers are all lost: the target may have seen load up to so much \
+                 later than is said here"
             )
         }));
         all.extend(self.shortfalls());

@@ -1,5 +1,5 @@
 //! The summary as JUnit XML, which CI systems show as tests: one for the job, one for its errors,
-//! and one for each threshold. Where thresholds say which errors are bearable, that test is skipped.
+//! and one for each threshold. Where thresholds say which errors are bearable, they decide.
 //!
 //! There is no standard. This has what Jenkins, GitLab and the actions for GitHub read.
 

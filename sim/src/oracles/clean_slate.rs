@@ -1,7 +1,7 @@
 //! clean-slate: when all jobs have ended, per-job state is gone everywhere but in history.
 //!
 //! Watches every node. Holds since when all jobs have ended. Speaks once that is so for longer than
-//! anything may be repeated, and at the end: then nothing may be left of jobs that never were, either.
+//! anything may be repeated, and at the end: then also of jobs that never were.
 
 use hyperscale_core::ids::{JobId, PartId};
 use hyperscale_core::invariant::Inv;
