@@ -54,15 +54,18 @@ impl Tenant {
         made.headers()["location"].to_str().unwrap().to_owned()
     }
 
-    /// Submits so many jobs, four at a time, and cancels each at once.
-    async fn churn(self, jobs: usize, plan: Value) {
-        let lane = async |first| {
-            for key in (first..jobs).step_by(4) {
-                let job = self.submit(key, &plan).await;
-                self.insist(self.client.post(self.url(&format!("{job}/cancel")))).await;
-            }
-        };
-        join_all((0..4).map(lane)).await;
+    /// Submits so many jobs, and cancels each at once. A token may submit only fifty in a burst.
+    fn churn(&self, fleet: &Fleet, jobs: usize, plan: &Value) {
+        for first in (0..jobs).step_by(50) {
+            let token = fleet.said(0, &format!("token create from-{first} --tenant greedy"));
+            let (who, plan) = (Self { token, ..self.clone() }, plan.clone());
+            fleet.within(async move {
+                for key in first..first + 50 {
+                    let job = who.submit(key, &plan).await;
+                    who.insist(who.client.post(who.url(&format!("{job}/cancel")))).await;
+                }
+            });
+        }
     }
 }
 
@@ -83,7 +86,7 @@ fn a_thousand_jobs_of_one_tenant_push_out_its_own_and_no_others() {
     let (fleet, greedy) = Tenant::of_new_cluster();
     let other = fleet.said(0, &format!("submit {}", fleet.plan("other", 1)));
     fleet.judged(0, &other, "other", 1);
-    fleet.within(greedy.churn(1_100, plan(vec![json!({"think": "1s"}), json!({"get": "/"})])));
+    greedy.churn(&fleet, 1_100, &plan(vec![json!({"think": "1s"}), json!({"get": "/"})]));
     let listed = until("the oldest are gone", LIMIT, || {
         let listed = fleet.said(0, "status");
         (listed.matches("cancelled").count() >= 999).then_some(listed)
@@ -97,7 +100,7 @@ fn large_plans_that_have_ended_leave_the_journals() {
     let (fleet, greedy) = Tenant::of_new_cluster();
     let step = json!({"post": "/", "body": "x".repeat(60_000)});
     let flow = [vec![json!({"think": "1m"})], vec![step; 32]].concat();
-    fleet.within(greedy.churn(100, plan(flow)));
+    greedy.churn(&fleet, 100, &plan(flow));
     until("less than the plans is kept", LIMIT, || {
         (bytes_below(&fleet.folder(0)) < 120 << 20).then_some(())
     });
@@ -148,7 +151,7 @@ fn a_scrape_has_only_so_much_of_a_tenant_and_unread_answers_are_counted() {
     let workflow = json!({"executor": "per-vu-iterations", "vus": 1, "flow": flow});
     let workflows = json!({"a": workflow, "b": workflow, "c": workflow, "d": workflow});
     let plan = json!({"base_url": "demo", "workflows": workflows});
-    for key in 0..3 {
+    for key in 0..4 {
         let (greedy, plan) = (greedy.clone(), plan.clone());
         let job = fleet.within(async move { greedy.submit(key, &plan).await });
         fleet.tried(0, &format!("watch {} --quiet", job.rsplit('/').next().unwrap()));
