@@ -1,4 +1,4 @@
-//! What one tenant can make a machine keep: jobs, plans, updates, and what a VU fills in.
+//! What tenants can make a machine keep: jobs, plans, updates, and what a VU fills in.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -54,10 +54,10 @@ impl Tenant {
         made.headers()["location"].to_str().unwrap().to_owned()
     }
 
-    /// Submits so many jobs, and cancels each at once. A token may submit only fifty in a burst.
+    /// Submits so many jobs, and cancels each at once. A tenant may submit only fifty in a burst.
     fn churn(&self, fleet: &Fleet, jobs: usize, plan: &Value) {
         for first in (0..jobs).step_by(50) {
-            let token = fleet.said(0, &format!("token create from-{first} --tenant greedy"));
+            let token = fleet.said(0, &format!("token create t{first} --tenant t{first}"));
             let (who, plan) = (Self { token, ..self.clone() }, plan.clone());
             fleet.within(async move {
                 for key in first..first + 50 {
@@ -82,7 +82,7 @@ fn bytes_below(path: &Path) -> u64 {
 }
 
 #[test]
-fn a_thousand_jobs_of_one_tenant_push_out_its_own_and_no_others() {
+fn a_thousand_jobs_of_others_leave_a_tenant_its_only_one() {
     let (fleet, greedy) = Tenant::of_new_cluster();
     let other = fleet.said(0, &format!("submit {}", fleet.plan("other", 1)));
     fleet.judged(0, &other, "other", 1);
